@@ -98,6 +98,8 @@ export const errorCodes = {
   RESULT_LOST: kind(unknown, false),
   /** The function of a lock or of `once` has returned, but another owner may have run beside it. */
   LOCK_LOST: kind(unknown, false),
+  /** A job of a queue has failed, and has no attempt left. */
+  JOB_FAILED: kind(unknown, false),
   /** The application has closed the peer. */
   PEER_CLOSED: kind(either, false),
   /** The peer stopped itself. `cause` says why. */

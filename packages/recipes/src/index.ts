@@ -111,3 +111,24 @@ export type { SizeLimits } from './table/table.ts'
 export type { StoreState } from './overview/stores.ts'
 export { SaveWait } from './support/calls/save-wait.ts'
 export { warnOfError } from './support/application-callbacks.ts'
+export type { Queue } from './app/queues.ts'
+export { openQueue } from './queue/calls/open-queue.ts'
+export { countJobs, findQueues } from './queue/reading/inspection.ts'
+export type {
+  AddAllError,
+  AddedJob,
+  AddOptions,
+  ClearOptions,
+  JobListOptions,
+  JobPage,
+  ListedJob,
+  NewJob,
+  QueueControl,
+  QueueCounts,
+  QueueJob,
+  QueueJobState,
+  QueueLimits,
+  QueueRate,
+  StoredJob,
+  WorkerOptions,
+} from './queue/types.ts'

@@ -28,10 +28,11 @@ export function requireBag(value: unknown, where: string): Bag {
   throw new CoordinationError('BAD_OPTION', `${where} is ${showType(value)}: expected an object`)
 }
 
-/** The fields of every kind of owner: a lock, several locks, a leadership, a partition and a run. */
+/** The fields of every kind of owner: a lock, several locks, a leadership, a partition, a run and a queue's job. */
 const ownerKeys = [
   ...['token', 'proof', 'release', 'owner', 'publish', 'partition', 'checkpoint', 'commit'],
   ...['plannedAt', 'attempt', 'isManual', 'key', 'data', 'delete'],
+  ...['id', 'progress', 'update', 'fatal', 'later'],
 ]
 
 /** Returns true for what a recipe passes to its callback, or a copy of that. */

@@ -21,6 +21,7 @@ const app = await join(source, '/shop', {
 const hasRelay = address === undefined && typeof given !== 'string'
 const job = app.schedule('report', '0 0 1 1 *', () => undefined)
 const bills = app.schedules('bill', () => undefined)
+app.queue('mails').work(() => undefined)
 app.partitions('shards', { count: 2 }, ({ signal }) => once(signal, 'abort').then(() => undefined))
 
 const calls: ((name: string) => Promise<unknown>)[] = [
@@ -44,6 +45,11 @@ const calls: ((name: string) => Promise<unknown>)[] = [
   (name) => app.limiter(name, { limit: 1, perMs: 200 }).wait('key'),
   (name) => app.limiter(`local ${name}`, { limit: 9, perMs: 9_000, exact: false }).take('key'),
   (name) => bills.set(name, '0 0 1 1 *'),
+  (name) => app.queue(name).add(1),
+  (name) => app.queue(name).addAll([{ data: 1 }]),
+  (name) => app.queue(name).counts(),
+  (name) => app.queue(name).clear({ state: 'waiting' }),
+  (name) => app.queue(name).pause(),
   () => job.lastRun(),
   () => app.members(),
   () => app.discover(),

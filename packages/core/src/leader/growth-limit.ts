@@ -13,6 +13,10 @@ import type { OutstandingChanges } from './outstanding-changes.ts'
 /** The sizes of the tree at which a share ends. */
 const marks = {
   evicting: (budget) => budget.evictingBytes,
+  // A full cache ends at `evicting`. If that leaves no room below `full`, the room for small values is shared instead.
+  backlog: ({ evictingBytes, maxBytes, smallValueBytes }) =>
+    (evictingBytes + (evictingBytes < maxBytes ? maxBytes : Math.max(maxBytes, smallValueBytes))) /
+    2,
   full: (budget) => budget.maxBytes,
   measured: (budget) => budget.smallValueBytes,
   halfReserve: (budget) => budget.maxBytes + budget.reserveBytes / 2,
@@ -30,6 +34,8 @@ interface Share {
 const shares = {
   /** Its sender can evict a real part of the data instead. Such a request is in no other class. */
   evicting: { until: 'evicting', bytes: Infinity },
+  /** It adds jobs to a queue, and its sender can wait. Such a request is in no other class. */
+  backlog: { until: 'backlog', bytes: Infinity },
   ordinary: { until: 'full', bytes: Infinity },
   /** All its values are small, or all that its sender could evict is. */
   small: { until: 'measured', bytes: Infinity },
@@ -83,6 +89,7 @@ function classesOf(
   changes: OutstandingChanges,
 ): WriteClass[] {
   if (offer === 'accepted') return ['evicting']
+  if (isBacklog(operations)) return ['backlog']
   const creates = operations.filter((one) => one.type === 'create')
   const createsData = creates.some(
     (one) => one.mode !== 'ephemeral' && one.mode !== 'container' && lengthOf(one) > 0,
@@ -92,6 +99,7 @@ function classesOf(
     (changes.get(path)?.ephemeralOwner ?? noSession) !== noSession
   const isIn: Record<WriteClass, boolean> = {
     evicting: false,
+    backlog: false,
     ordinary: true,
     small: offer === 'declined' || operations.every((one) => lengthOf(one) <= maxSmallValueBytes),
     // A create with its ancestors is a transaction too, if it comes over the wire.
@@ -102,6 +110,15 @@ function classesOf(
     ephemeral: createsEphemeral && !createsData,
   }
   return (Object.keys(isIn) as WriteClass[]).filter((name) => isIn[name])
+}
+
+/**
+ * Returns true if a transaction begins with two checks of one znode, the first without a version. Any server accepts these
+ * operations, and one that does not know the mark ranks the transaction by the rest.
+ */
+function isBacklog([first, second]: readonly Operation[]): boolean {
+  if (first?.type !== 'check' || second?.type !== 'check') return false
+  return first.path === second.path && first.version === anyVersion
 }
 
 type Offer = 'none' | 'accepted' | 'declined'

@@ -12,13 +12,18 @@ const [tiny, small, large] = [20, 2_000, 20_000].map((length) => new Uint8Array(
 ]
 
 /** Returns a leader whose tree is `overBytes` beyond its budget, and has the ephemeral `/run`. */
-function leaderOver(overBytes: number, smallValueRoom = 0) {
+function leaderOver(overBytes: number, smallValueRoom = 0, evictingRoom = 1_000) {
   const { leader, session } = withTree()
   leader.write(session, create('/run', { mode: 'ephemeral' }))
   leader.write(session, create('/old', { data: large }))
   const { size, bytes } = leader.replica.tree
   const maxBytes = footprintOf(size, bytes) - overBytes
-  const budget = { ...unlimitedMemory, evictingBytes: maxBytes - 1_000, maxBytes, reserveBytes }
+  const budget = {
+    ...unlimitedMemory,
+    evictingBytes: maxBytes - evictingRoom,
+    maxBytes,
+    reserveBytes,
+  }
   leader.processor.tick(0, 1_000, { ...budget, smallValueBytes: maxBytes + smallValueRoom })
   return { leader, judge: (...requests: TreeRequest[]) => leader.judge(session, ...requests) }
 }
@@ -82,6 +87,22 @@ test('D4: a refused request changes nothing, and one that fails anyway gets its 
     'NO_NODE /k',
     'delete /run',
   ])
+})
+
+test('the adds of a queue stop after a full cache, and before a map, whatever room small values have', () => {
+  const adds = transaction(check('/a'), check('/a', 0), set('/a'), create('/k', { data: tiny }))
+  const passes = (over: number): boolean =>
+    !leaderOver(over, 50_000).judge(adds).join().startsWith('LIMIT')
+
+  expect([-1_000, -501, -500, 0].map(passes)).toEqual([true, true, false, false])
+})
+
+test('if a cache can fill the whole budget, a queue gets half of the room for small values', () => {
+  const adds = transaction(check('/a'), check('/a', 0), set('/a'), create('/k', { data: tiny }))
+  const passes = (over: number): boolean =>
+    !leaderOver(over, 4_000, 0).judge(adds).join().startsWith('LIMIT')
+
+  expect([0, 1_999, 2_000].map(passes)).toEqual([true, true, false])
 })
 
 test('an outstanding delete makes room at once', () => {

@@ -40,6 +40,8 @@ import type { MapOptions, SharedMap } from '../map/shared-map.ts'
 import { FoundStores, type StoreState } from '../overview/stores.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
+import { QueueLinks } from '../queue/calls/queue-link.ts'
+import type { QueueLimits } from '../queue/types.ts'
 import { link, orAborted } from '../support/abort-signals.ts'
 import { attempt } from '../support/ownership/attempt.ts'
 import type { Clock } from '../support/clock.ts'
@@ -68,6 +70,7 @@ import { AppMaps } from './app-maps.ts'
 import { runDurable } from './durable.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
 import { Candidate } from './leading.ts'
+import { queueOf, type Queue } from './queues.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import {
   beginSchedules,
@@ -143,6 +146,7 @@ export class App<Peer = any> implements AsyncDisposable {
   readonly #registered: Promise<void>
   #maps: AppMaps | undefined
   #topics: Topics | undefined
+  #queues: QueueLinks | undefined
   #routers: Routers | undefined
   #directRouter: DirectRouter | undefined
 
@@ -675,6 +679,22 @@ export class App<Peer = any> implements AsyncDisposable {
       fn,
       options,
     )
+  }
+
+  /**
+   * Returns a queue of jobs that any member can add, and that each run at least once, in one of the members that work on
+   * it: `await app.queue('mails').add(mail)`, and `app.queue('mails').work(({ data }) => send(data))`. Throws
+   * `BAD_OPTION` if this app has used the name with other values.
+   */
+  queue<Data = unknown, Result = unknown>(
+    name: string,
+    options?: QueueLimits,
+  ): Queue<Data, Result> {
+    const sessions = this.#reconnecting
+    const path = this.#pathOf('queues', name)
+    const { lastSample } = this.#tables.context
+    this.#queues ??= new QueueLinks({ sessions, lastSample, onError: sessions.onError })
+    return queueOf(sessions, this.#queues.of(name, path), name, options)
   }
 
   /**

@@ -1,35 +1,13 @@
-/** The public types of `app.queue`. docs/internals/recipes.md describes how a queue works. */
+/** The public types of `app.queue`, except `Queue`, which app/queues.ts has. docs/internals/recipes.md describes how a queue works. */
 import type { Call, CoordinationError } from '@conclave/core'
-import type { Work } from '../app/work.ts'
 import type { RecordedError } from '../jobs/runs/run-record.ts'
 import type { RetryOptions } from '../jobs/runs/run-rules.ts'
 import type { TimeLimits } from '../support/ownership/attempt.ts'
 import type { Owner } from '../support/ownership/owner.ts'
+import type { QueueJobState } from './format/parcel.ts'
 
-/** How many jobs of a queue may start, in all processes together. */
-export interface QueueRate {
-  /** The number of starts in any window, from 1 to 1,000,000,000. Each attempt is a start. */
-  readonly limit: number
-  /** The length of the window, in ms. */
-  readonly windowMs: number
-}
-
-/**
- * Options of `queue`. They are stored with the queue, and hold for all processes. An option that is left out keeps its
- * stored value. If processes disagree, the one that began to add or work last wins, and `onError` of the others
- * receives `BAD_OPTION`.
- */
-export interface QueueLimits {
-  /**
-   * The size from which `add` rejects with `LIMIT_EXCEEDED`, in bytes. A job counts 600 bytes, and its data, id, key,
-   * error and result. Default: 67,108,864 (64 MiB).
-   */
-  readonly maxBytes?: number | undefined
-  /** The maximum number of jobs that run at a time in all processes. `Infinity` removes a stored limit. Default: no limit. */
-  readonly maxRunning?: number | undefined
-  /** Limits how often jobs start, such as `{ limit: 10, windowMs: 1_000 }`. `false` removes a stored limit. Default: no limit. */
-  readonly rate?: QueueRate | false | undefined
-}
+export type { QueueJobState } from './format/parcel.ts'
+export type { QueueLimits, QueueRate } from './format/settings.ts'
 
 /** Options of one job, and of the call that adds it. */
 export interface AddOptions extends Call {
@@ -102,21 +80,13 @@ export interface QueueJob<Data = unknown> extends Owner {
   /** Publishes a value of at most 1,024 bytes for `get` and `list`. It is stored within about a second. */
   readonly progress: (value: unknown) => void
   /** Replaces the data for later attempts. Rejects if this attempt no longer owns the job. */
-  readonly update: (data: Data) => Promise<void>
+  // oxlint-disable-next-line typescript/no-invalid-void-type -- As a method it keeps `Data` covariant.
+  update(this: void, data: Data): Promise<void>
   /** Returns an error to throw, which fails the job without a retry. */
   readonly fatal: (cause: unknown) => Error
   /** Returns an error to throw, which runs the job again after `ms`. That costs no attempt, and is not reported. */
   readonly later: (ms: number) => Error
 }
-
-/**
- * - `waiting`: it is due, and waits for a worker, a limit, or an earlier job of its key.
- * - `delayed`: it waits for its `delayMs`, a retry, or the time of `later`.
- * - `running`: a worker has claimed it.
- * - `failed`: it has no attempt left, and stays for 14 days.
- * - `done`: it has finished, and stays for its `keepMs`.
- */
-export type QueueJobState = 'waiting' | 'delayed' | 'running' | 'failed' | 'done'
 
 /** A job as `list` shows it, without its data and its result. Times are the leader's. */
 export interface ListedJob {
@@ -219,31 +189,4 @@ export interface QueueControl<Data = unknown, Result = unknown> {
   pause(call?: Call): Promise<void>
   /** Ends a pause. */
   resume(call?: Call): Promise<void>
-}
-
-/** A work queue that all members share. Each job runs at least once, in one process at a time. */
-export interface Queue<Data = unknown, Result = unknown> extends QueueControl<Data, Result> {
-  /** The name that `app.queue` got. */
-  readonly name: string
-  /**
-   * Stores a job. `data` is a value that a map can hold, of at most 512 KiB. Rejects with `LIMIT_EXCEEDED` if the queue
-   * or the replicas' memory is full, and with `TIMEOUT` after 10 s without an answer. If the error's outcome is
-   * `unknown`, the job may be stored: only a call with an `id` is safe to repeat.
-   */
-  add(data: Data, options?: AddOptions): Promise<AddedJob>
-  /**
-   * Stores jobs in their order, in as few writes as possible. If one of them is invalid, none is added. Rejects with an
-   * `AddAllError`, which says which jobs are stored.
-   */
-  addAll(jobs: readonly NewJob<Data>[], call?: Call): Promise<AddedJob[]>
-  /**
-   * Adds a job, and waits for its result, through all retries. Rejects with `JOB_FAILED` if the job fails, and with
-   * `NO_NODE` if it is removed. `signal` and `timeoutMs` end the wait, and not the job. The job is kept for at least a minute.
-   */
-  run(data: Data, options?: AddOptions): Promise<Result>
-  /**
-   * Runs `fn` for the queue's jobs, until the app closes. A job is done when `fn` returns, and is retried when it
-   * throws. An app has one worker for a queue. `stop()` gives the running jobs 20 s, and then aborts their signals.
-   */
-  work(fn: (job: QueueJob<Data>) => Result | PromiseLike<Result>, options?: WorkerOptions): Work
 }

@@ -17,7 +17,10 @@ export interface Ledger {
 }
 
 /** Reads the size of a table. */
-export async function readLedger(session: Session, { writers }: Layout): Promise<Ledger> {
+export async function readLedger(
+  session: Session,
+  { writers }: Pick<Layout, 'writers'>,
+): Promise<Ledger> {
   for (;;) {
     const [base, ids = []] = await Promise.all([
       session.find(writers),

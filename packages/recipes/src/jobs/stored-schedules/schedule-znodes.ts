@@ -22,6 +22,7 @@ import {
 } from '@conclave/core'
 import { childPath, show } from '@conclave/core/internal'
 import { codeOf } from '../../support/error-codes.ts'
+import { hashOfName } from '../../support/encoding/name-hash.ts'
 import { decodeName, encodeName } from '../../support/encoding/names.ts'
 import { allRuns } from '../runs/history.ts'
 import type { Requests } from '../runs/requests.ts'
@@ -114,13 +115,8 @@ export function keyAt(path: string): string {
   return decodeName(path.slice(path.lastIndexOf('/') + 1))
 }
 
-/** FNV-1a, with the high bits folded in: the low ones alone depend only on the low bits of the characters. */
 function bucketOf(name: string): number {
-  let hash = 0x811c9dc5
-  for (let at = 0; at < name.length; at += 1) {
-    hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193)
-  }
-  return ((hash ^ (hash >>> 16)) >>> 0) % bucketCount
+  return hashOfName(name) % bucketCount
 }
 
 /** Reads a schedule; `undefined` if there is none. Throws `BAD_ARGUMENT` if something else wrote the znode. */

@@ -1,0 +1,125 @@
+/** Implements `App.queue`. queue/ has the recipe; this file ties its worker to the app's sessions and shutdown. */
+import { CoordinationError, type Call } from '@conclave/core'
+import { checkLimits, checkWorkerOptions, destinationOf } from '../queue/arguments.ts'
+import { Producer } from '../queue/calls/producer.ts'
+import { controlOf } from '../queue/calls/queue-control.ts'
+import type { QueueLink } from '../queue/calls/queue-link.ts'
+import type {
+  AddedJob,
+  AddOptions,
+  NewJob,
+  QueueControl,
+  QueueJob,
+  QueueLimits,
+  WorkerOptions,
+} from '../queue/types.ts'
+import type { Claim } from '../queue/working/claims.ts'
+import { idOf } from '../queue/working/run-job.ts'
+import { QueueWorker } from '../queue/working/worker.ts'
+import { updateData } from '../queue/writing/changes.ts'
+import { unbound } from '../support/calls/binding.ts'
+import { Deadline } from '../support/calls/deadline.ts'
+import { packValue } from '../support/encoding/message-pack.ts'
+import { checkFunction } from '../support/option-checks.ts'
+import type { ReconnectingSession } from './reconnecting-session.ts'
+import type { Work } from './work.ts'
+
+/** The time that `stop()` gives the running jobs, as a deploy does. */
+const stopGraceMs = 20_000
+
+/** A work queue that all members share. Each job runs at least once, in one process at a time. */
+export interface Queue<Data = unknown, Result = unknown> extends QueueControl<Data, Result> {
+  /** The name that `app.queue` got. */
+  readonly name: string
+  /**
+   * Stores a job. `data` is a value that a map can hold, of at most 512 KiB. Rejects with `LIMIT_EXCEEDED` if the queue
+   * or the replicas' memory is full, and with `TIMEOUT` after 10 s without an answer. If the error's outcome is
+   * `unknown`, the job may be stored: only a call with an `id` is safe to repeat.
+   */
+  add(data: Data, options?: AddOptions): Promise<AddedJob>
+  /**
+   * Stores jobs in their order, in as few writes as possible. If one of them is invalid, none is added. Rejects with an
+   * `AddAllError`, which says which jobs are stored.
+   */
+  addAll(jobs: readonly NewJob<Data>[], call?: Call): Promise<AddedJob[]>
+  /**
+   * Adds a job, and waits for its result, through all retries. Rejects with `JOB_FAILED` if the job fails, and with
+   * `NO_NODE` if it is removed. `signal` and `timeoutMs` end the wait, and not the job. The job is kept for at least a minute.
+   */
+  run(data: Data, options?: AddOptions): Promise<Result>
+  /**
+   * Runs `fn` for the queue's jobs, until the app closes. A job is done when `fn` returns, and is retried when it
+   * throws. An app has one worker for a queue. `stop()` gives the running jobs 20 s, and then aborts their signals.
+   */
+  work(fn: (job: QueueJob<Data>) => Result | PromiseLike<Result>, options?: WorkerOptions): Work
+}
+
+/** Returns the handle of a queue. Throws if an option is invalid. */
+export function queueOf<Data, Result>(
+  reconnecting: ReconnectingSession,
+  link: QueueLink,
+  name: string,
+  options: QueueLimits | undefined,
+): Queue<Data, Result> {
+  link.state.give(checkLimits(options, link.state.what))
+  const producer = new Producer(link)
+  return {
+    name,
+    ...controlOf(link),
+    add: (data, given) => producer.add(data, given),
+    addAll: (jobs, call) => producer.addAll(jobs, call),
+    run: (data, given) => producer.run(data, given) as Promise<Result>,
+    work: (fn, given) => beginWork(reconnecting, link, fn as (job: QueueJob) => unknown, given),
+  }
+}
+
+function beginWork(
+  reconnecting: ReconnectingSession,
+  link: QueueLink,
+  fn: (job: QueueJob) => unknown,
+  options: WorkerOptions | undefined,
+): Work {
+  const { state, writer } = link
+  const { what } = state
+  checkFunction(fn, `work() of ${what}`)
+  const dependencies = {
+    state,
+    grace: reconnecting.grace,
+    requestTurn: () => link.requestTurn(),
+    update: (claim: Claim, data: unknown) => update(link, claim, data),
+  }
+  const worker = new QueueWorker(dependencies, fn, checkWorkerOptions(options, `work() of ${what}`))
+  const task = reconnecting.eachSession(what, (...given) => worker.workIn(...given), {
+    problem: () => worker.problem,
+    identity: [fn],
+    isEndless: true,
+    retires: true,
+  })
+  writer.workers.add(worker)
+  const ended = unbound(() => worker.run(task.ended)).finally(() => writer.workers.delete(worker))
+  reconnecting.inBackground(what, () => ended)
+
+  const finish = async (): Promise<void> => {
+    const grace = new Deadline({ timeoutMs: stopGraceMs }, reconnecting.clock, what)
+    await grace.awaitAtMost(worker.windDown())
+    await task.stop()
+  }
+  let stopped: Promise<void> | undefined
+  const stop = async (): Promise<void> => {
+    stopped ??= unbound(finish)
+    // A job that awaits the stop of its own worker would wait for itself.
+    if (worker.owns(reconnecting.bindings.current())) stopped.catch(() => undefined)
+    else await stopped
+  }
+  return { name: what, stop, [Symbol.asyncDispose]: stop }
+}
+
+async function update(link: QueueLink, claim: Claim, data: unknown): Promise<void> {
+  const { what } = link.state
+  const updating = `update() of job ${idOf(claim)} of ${what}`
+  const bytes = packValue(data, destinationOf(`the data for ${what}`))
+  const change = updateData(claim.place, claim.shift.name, bytes)
+  if (claim.end === undefined && (await link.submit(updating, change, undefined))) return
+  const message = `${updating} failed: this attempt is over, or the job was removed; await update() in the job's function`
+  throw new CoordinationError('ABORTED', message, { outcome: 'not-applied' })
+}

@@ -1,0 +1,153 @@
+/** Checks the arguments of a queue's calls, and encodes their values. */
+import { Buffer } from 'node:buffer'
+import { CoordinationError } from '@conclave/core'
+import { showType } from '@conclave/core/internal'
+import {
+  badOption,
+  badSecretOption,
+  checkOptions,
+  durationOption,
+  flagOption,
+  integerOption,
+  isRecord,
+  refuseUnknownKeys,
+} from '@conclave/runtime'
+import { checkRules, type RetryOptions } from '../jobs/runs/run-rules.ts'
+import type { Destination } from '../support/encoding/plain-data.ts'
+import { packValue } from '../support/encoding/message-pack.ts'
+import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../support/ownership/attempt.ts'
+import type { JobTerms, RetryRules } from './format/parcel.ts'
+import { limitKeys } from './format/settings.ts'
+import type { AddOptions, QueueJobState, QueueLimits, QueueRate, WorkerOptions } from './types.ts'
+
+export const jobKeys = ['id', 'replace', 'key', 'priority', 'delayMs', 'retry', 'keepMs']
+export const jobStates: readonly QueueJobState[] = [
+  'waiting',
+  'delayed',
+  'running',
+  'failed',
+  'done',
+]
+
+/** A `QueueJob` repeats its id under this key, and so does a copy of it. */
+export const ownId = Symbol('id')
+
+const maxValueBytes = 512 * 1024
+const maxNameBytes = 200
+const tenYearsMs = 3_653 * 24 * 3_600_000
+const bounds = {
+  maxBytes: { min: 1_024, max: Number.MAX_SAFE_INTEGER, what: 'a number of bytes' },
+  maxRunning: { min: 1, max: 1_000_000, what: 'Infinity, or a number of jobs' },
+  rate: { min: 1, max: 1_000_000_000, what: 'a number of jobs' },
+  priority: { min: -(2 ** 31), max: 2 ** 31 - 1, what: 'a priority' },
+  concurrency: { min: 1, max: 1_000, what: 'a number of jobs' },
+}
+
+/** A job that is ready to be stored. */
+export interface CheckedJob {
+  readonly data: Uint8Array
+  readonly priority: number
+  readonly replaces: boolean
+  readonly terms: JobTerms
+  /** True for `run`, which needs the result also if the job with its id is there already. */
+  readonly isAwaited?: boolean
+}
+
+/** `WorkerOptions` with their defaults. */
+export interface WorkerRules extends TimeLimits {
+  readonly concurrency: number
+  readonly retry: RetryRules
+}
+
+/** Describes a job's data or result for the encoder. */
+export function destinationOf(what: string): Destination {
+  return { what, maxBytes: maxValueBytes, remedy: 'store it elsewhere, and pass a reference' }
+}
+
+/** Checks the options of a queue, and returns those that are given. Throws `BAD_OPTION`. */
+export function checkLimits(options: QueueLimits | undefined, what: string): QueueLimits {
+  checkOptions(options, limitKeys, what)
+  const { maxBytes, maxRunning, rate } = options ?? {}
+  if (maxBytes !== undefined) integerOption(maxBytes, 'maxBytes', bounds.maxBytes)
+  if (maxRunning !== undefined && maxRunning !== Infinity)
+    integerOption(maxRunning, 'maxRunning', bounds.maxRunning)
+  return {
+    ...(maxBytes !== undefined && { maxBytes }),
+    ...(maxRunning !== undefined && { maxRunning }),
+    ...(rate !== undefined && { rate: rate !== false && checkRate(rate) }),
+  }
+}
+
+/** Checks the values of a job's options, and encodes its data. Throws `BAD_OPTION`, `BAD_ARGUMENT` or `LIMIT_EXCEEDED`. */
+export function checkJob(data: unknown, options: AddOptions, to: Destination): CheckedJob {
+  const { id, key, priority = 0, delayMs, keepMs, retry } = options
+  const replaces = flagOption(options.replace, 'replace')
+  if (replaces && id === undefined)
+    throw badOption('replace', true, 'it needs the option id, which names the job to replace')
+  const terms: { -readonly [Term in keyof JobTerms]: JobTerms[Term] } = {}
+  if (id !== undefined) terms.id = checkName(id, 'id')
+  if (key !== undefined) terms.key = checkName(key, 'key')
+  if (delayMs !== undefined && delayMs !== 0) terms.delayMs = checkLongTime(delayMs, 'delayMs')
+  if (keepMs !== undefined && keepMs !== 0) terms.keepMs = checkLongTime(keepMs, 'keepMs')
+  if (retry !== undefined) terms.retry = checkRetry(retry)
+  integerOption(priority, 'priority', bounds.priority)
+  return { data: packValue(data, to), priority, replaces, terms }
+}
+
+/** A job can stand for the options of any call, as in `add(next, job)`. Its id must then not name the new job. */
+export function withoutOwnId(options: AddOptions): AddOptions {
+  return ownId in options && options[ownId] === options.id ? { ...options, id: undefined } : options
+}
+
+/** Throws `BAD_OPTION`. */
+export function checkWorkerOptions(options: WorkerOptions | undefined, what: string): WorkerRules {
+  checkOptions(options, ['concurrency', 'retry', ...timeLimitKeys], what)
+  const { concurrency = 10, retry = { attempts: 15 } } = options ?? {}
+  return {
+    ...checkTimeLimits(options ?? {}),
+    concurrency: integerOption(concurrency, 'concurrency', bounds.concurrency),
+    retry: checkRetry(retry),
+  }
+}
+
+/** Throws `BAD_ARGUMENT` unless the id that a call looks for is a string. */
+export function checkId(id: unknown, what: string): void {
+  if (typeof id === 'string') return
+  const message = `the id for ${what} is ${showType(id)}: expected a string, such as the id that add() returns`
+  throw new CoordinationError('BAD_ARGUMENT', message)
+}
+
+/** Returns a duration that may exceed the limit of timers, or throws `BAD_OPTION`. */
+export function checkLongTime(ms: unknown, option: string): number {
+  return durationOption(ms, option, 0, tenYearsMs)
+}
+
+function checkRate(rate: QueueRate): QueueRate {
+  if (!isRecord(rate))
+    throw badOption(
+      'rate',
+      rate,
+      'expected false, or an object such as { limit: 10, windowMs: 1000 }',
+    )
+  refuseUnknownKeys(rate, ['limit', 'windowMs'], 'rate.')
+  return {
+    limit: integerOption(rate.limit, 'rate.limit', bounds.rate),
+    windowMs: durationOption(rate.windowMs, 'rate.windowMs', 1),
+  }
+}
+
+function checkRetry(retry: RetryOptions): RetryRules {
+  if (!isRecord(retry))
+    throw badOption('retry', retry, 'expected an object such as { attempts: 3 }')
+  const { attempts, backoffMs, maxBackoffMs } = checkRules({ retry })
+  return { attempts, backoffMs, maxBackoffMs }
+}
+
+/** An id or a key can be personal data, so no error shows one. */
+function checkName(name: unknown, option: string): string {
+  if (typeof name !== 'string' || name === '')
+    throw badSecretOption(option, name, 'expected a string with at least one character')
+  if (Buffer.byteLength(name) <= maxNameBytes) return name
+  const message = `option ${option} has ${Buffer.byteLength(name)} bytes, and the limit is ${maxNameBytes}: use its hash`
+  throw new CoordinationError('LIMIT_EXCEEDED', message)
+}

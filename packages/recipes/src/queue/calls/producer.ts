@@ -1,0 +1,141 @@
+/** Implements the calls of a queue that add jobs. */
+import { CoordinationError, type Call } from '@conclave/core'
+import { messageOf, showType } from '@conclave/core/internal'
+import {
+  callKeys,
+  checkCallOptions,
+  isRecord,
+  refuseUnknownKeys,
+  withCaller,
+} from '@conclave/runtime'
+import { remainingLimits } from '../../support/calls/deadline.ts'
+import type { Destination } from '../../support/encoding/plain-data.ts'
+import { codeOf } from '../../support/error-codes.ts'
+import { orUnknown } from '../../support/writes/unknown-outcome.ts'
+import { checkJob, destinationOf, jobKeys, withoutOwnId, type CheckedJob } from '../arguments.ts'
+import { readIn } from './queue-control.ts'
+import type { QueueLink } from './queue-link.ts'
+import { resultOf } from './result.ts'
+import type { AddAllError, AddedJob, AddOptions, NewJob } from '../types.ts'
+import { addJobs, type PlacedJob } from '../writing/changes.ts'
+import { batchLimits } from '../writing/writer.ts'
+
+const addKeys = [...jobKeys, ...callKeys]
+const newJobKeys = ['data', ...jobKeys]
+/** How long `run` keeps a result, so that it can read it after a lost session. */
+const runKeepMs = 60_000
+const noOptions: AddOptions = {}
+
+export class Producer {
+  readonly #link: QueueLink
+  readonly #what: string
+  readonly #adding: string
+  readonly #destination: Destination
+
+  constructor(link: QueueLink) {
+    this.#link = link
+    this.#what = link.state.what
+    this.#adding = `add() of ${this.#what}`
+    this.#destination = destinationOf(`the data for ${this.#what}`)
+  }
+
+  async add(data: unknown, options: AddOptions | undefined): Promise<AddedJob> {
+    const job = this.#check(this.#adding, data, options)
+    const { id, isNew } = await this.#addOne(this.#adding, job, options)
+    return { id, isNew }
+  }
+
+  async addAll(jobs: readonly NewJob[], call: Call | undefined): Promise<AddedJob[]> {
+    const what = `addAll() of ${this.#what}`
+    const added: AddedJob[] = []
+    let count = 0
+    try {
+      checkCallOptions(call)
+      const checked = this.#checkAll(what, jobs)
+      const limits = remainingLimits(call, this.#link.state.host.sessions.clock)
+      for (count = checked.length; added.length < count;) {
+        const change = addJobs(nextPartOf(checked, added.length))
+        const { placed, refusal } = await this.#link.submit(what, change, limits())
+        for (const { id, isNew } of placed) added.push({ id, isNew })
+        this.#link.attendance.onAdded()
+        if (refusal !== undefined) throw refusal
+      }
+      return added
+    } catch (error) {
+      throw addAllError(error, added, count)
+    }
+  }
+
+  async run(data: unknown, options: AddOptions | undefined): Promise<unknown> {
+    const [link, what] = [this.#link, `run() of ${this.#what}`]
+    const { sessions } = link.state.host
+    const job = this.#check(what, data, options)
+    const terms = { ...job.terms, keepMs: Math.max(job.terms.keepMs ?? 0, runKeepMs) }
+    const call = { signal: options?.signal, timeoutMs: options?.timeoutMs }
+    const limits = remainingLimits(call, sessions.clock)
+    const added = await this.#addOne(what, { ...job, terms, isAwaited: true }, call)
+    return sessions.during(what, limits(), (signal) =>
+      orUnknown(
+        `job ${added.id} of ${this.#what}`,
+        readIn(link, signal, (reading) => resultOf(reading, this.#what, added)),
+        signal,
+      ),
+    )
+  }
+
+  #check(what: string, data: unknown, options: AddOptions | undefined): CheckedJob {
+    checkCallOptions(options, addKeys)
+    this.#link.checkMemory(what)
+    return checkJob(data, withoutOwnId(options ?? noOptions), this.#destination)
+  }
+
+  #checkAll(what: string, jobs: readonly NewJob[]): CheckedJob[] {
+    if (!Array.isArray(jobs)) {
+      const message = `${what} got ${showType(jobs)}: expected an array such as [{ data }]`
+      throw new CoordinationError('BAD_ARGUMENT', message)
+    }
+    this.#link.checkMemory(what)
+    return Array.from(jobs, (job: NewJob, at) => {
+      try {
+        if (!isRecord(job) || !('data' in job))
+          throw new CoordinationError('BAD_ARGUMENT', 'it has no field data: write { data }')
+        refuseUnknownKeys({ ...job }, newJobKeys)
+        return checkJob(job.data, job, this.#destination)
+      } catch (cause) {
+        const message = `${what} has added nothing, because the job at index ${at} is invalid: ${messageOf(cause)}`
+        throw new CoordinationError(codeOf(cause) ?? 'BAD_ARGUMENT', message, { cause })
+      }
+    })
+  }
+
+  async #addOne(what: string, job: CheckedJob, call: Call | undefined): Promise<PlacedJob> {
+    const { placed, refusal } = await withCaller(this.#link.submit(what, addJobs([job]), call))
+    if (refusal !== undefined) throw refusal
+    this.#link.attendance.onAdded()
+    return placed[0] as PlacedJob
+  }
+}
+
+/** Returns the jobs from `from` on that fit into one transaction. */
+function nextPartOf(jobs: readonly CheckedJob[], from: number): CheckedJob[] {
+  const part = jobs.slice(from, from + batchLimits.jobCount)
+  let bytes = 0
+  const end = part.findIndex(({ data }) => (bytes += data.length) > batchLimits.bytes)
+  return end === -1 ? part : part.slice(0, Math.max(1, end))
+}
+
+function addAllError(error: unknown, added: readonly AddedJob[], count: number): AddAllError {
+  const { outcome, limit, path } = Object(error) as Partial<CoordinationError>
+  const rest = outcome === 'unknown' ? ', and perhaps some more' : ''
+  const stored = `; the first ${added.length} of the ${count} jobs are stored${rest} (error.added)`
+  const message = messageOf(error) + (count === 0 ? '' : stored)
+  const details = {
+    cause: error,
+    ...(outcome && { outcome }),
+    ...(limit && { limit }),
+    ...(path && { path }),
+  }
+  const wrapped = new CoordinationError(codeOf(error) ?? 'ABORTED', message, details)
+  // Not enumerable, so that logs omit it.
+  return Object.defineProperty(wrapped, 'added', { value: added }) as AddAllError
+}

@@ -1,0 +1,56 @@
+/** Waits for the result of a job, for `run`. */
+import { CoordinationError } from '@conclave/core'
+import { unpackValue } from '../../support/encoding/message-pack.ts'
+import { endWatch } from '../../support/ownership/ownership.ts'
+import { formatPlace, type JobPlace } from '../format/layout.ts'
+import { isFinished } from '../format/parcel.ts'
+import { jobFailedError } from '../job-failed.ts'
+import type { PlacedJob } from '../writing/changes.ts'
+import { jobIn, locateJob, type LocatedJob, type Reading } from '../reading/jobs.ts'
+
+/** Follows the job, and then those that replace it. `what` names the queue. */
+export async function resultOf(reading: Reading, what: string, added: PlacedJob): Promise<unknown> {
+  const { session, layout, signal } = reading
+  const { id } = added
+  for (let { place } = added; ;) {
+    const job = (await whenOver(reading, place))?.job
+    if (job?.state === 'failed') throw jobFailedError(id, what, job.error)
+    if (job?.state === 'done') {
+      if (job.error !== undefined) {
+        const message = `job ${id} of ${what} is done, but its result is lost: ${job.error.message}`
+        throw new CoordinationError('RESULT_LOST', message, {
+          cause: job.error,
+          outcome: 'unknown',
+        })
+      }
+      if (job.resultBytes === undefined) return undefined
+      const result = await session.find(layout.attachment(place, 'result'), { signal })
+      if (result !== undefined) return unpackValue(result.data)
+    }
+    const successor = await locateJob(reading, id)
+    if (successor === undefined || formatPlace(successor.place) === formatPlace(place)) {
+      const message = `job ${id} of ${what} is gone: it was removed, or its result was kept for less time than this process took to read it; call run() again`
+      throw new CoordinationError('NO_NODE', message)
+    }
+    place = successor.place
+  }
+}
+
+/** Waits until a job is finished, and returns it. Returns `undefined` once it is gone, removed or replaced. */
+async function whenOver(reading: Reading, place: JobPlace): Promise<LocatedJob | undefined> {
+  const { session, layout, signal } = reading
+  const changes = session.watch(layout.parcel(place.parcel), { signal, highWaterMark: 1 })
+  try {
+    await session.sync({ signal })
+    for (;;) {
+      const found = await jobIn(reading, place)
+      if (found === undefined || found.job.fate !== undefined) return undefined
+      if (isFinished(found.job)) return found
+      if ((await changes.next()).done !== true) continue
+      signal.throwIfAborted()
+      throw session.alive.reason ?? new CoordinationError('SESSION_CLOSED', 'the session is closed')
+    }
+  } finally {
+    endWatch(changes)
+  }
+}

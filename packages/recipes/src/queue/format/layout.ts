@@ -1,0 +1,112 @@
+/**
+ * The znodes of a queue. docs/internals/recipes.md has the formats of their data.
+ *
+ *     (the root)               the format, the options and the pause (settings.ts)
+ *     jobs/7/PARCEL            the states of up to 32 jobs (parcel.ts)
+ *     data/7/PARCEL            their data, one after the other; written once
+ *     data/7/PARCEL-AT.data    the data of one job after `update`, and `.result` its result
+ *     ids/7/ID                 the place of the job that holds an id
+ *     workers/WORKER           ephemeral: a worker in one session
+ *     writers/ID               a writer's receipt, with its share of the size (table/receipt.ts)
+ *     usage                    what counts against `maxRunning` and `rate` (usage.ts)
+ *     clock                    written only to read the leader's time
+ */
+import { hashOfName } from '../../support/encoding/name-hash.ts'
+import { nameOf } from '../../table/layout.ts'
+
+export const bucketCount = 64
+
+/** Where a job is stored: its parcel, and the offset of its data there. No place is ever used again. */
+export interface JobPlace {
+  readonly parcel: string
+  readonly at: number
+}
+
+/** A value of one job that has a znode of its own. */
+export type Attachment = 'data' | 'result'
+
+/** The paths of a queue. */
+export class QueueLayout {
+  readonly root: string
+  readonly jobs: string
+  readonly workers: string
+  readonly writers: string
+  readonly usage: string
+  readonly clock: string
+
+  constructor(root: string) {
+    this.root = root
+    this.jobs = `${root}/jobs`
+    this.workers = `${root}/workers`
+    this.writers = `${root}/writers`
+    this.usage = `${root}/usage`
+    this.clock = `${root}/clock`
+  }
+
+  /** The parents of all parcels. */
+  get buckets(): string[] {
+    return bucketsOf(this.jobs)
+  }
+
+  /** All znodes below the root of an empty queue, parents first. */
+  get skeleton(): string[] {
+    const folders = [this.jobs, `${this.root}/data`, `${this.root}/ids`]
+    const plain = [this.workers, this.writers, this.usage, this.clock]
+    return [...plain, ...folders, ...folders.flatMap(bucketsOf)]
+  }
+
+  parcel(name: string): string {
+    return `${this.jobs}/${bucketOf(name)}/${name}`
+  }
+
+  data(parcel: string): string {
+    return `${this.root}/data/${bucketOf(parcel)}/${parcel}`
+  }
+
+  attachment({ parcel, at }: JobPlace, kind: Attachment): string {
+    return `${this.data(parcel)}-${at}.${kind}`
+  }
+
+  id(id: string): string {
+    const name = nameOf(id)
+    return `${this.root}/ids/${bucketOf(name)}/${name}`
+  }
+
+  worker(name: string): string {
+    return `${this.workers}/${name}`
+  }
+
+  /** Returns the name of the parcel at a path below `jobs`; `undefined` for a bucket. */
+  parcelAt(path: string): string | undefined {
+    const slash = path.lastIndexOf('/')
+    return slash > this.jobs.length ? path.slice(slash + 1) : undefined
+  }
+}
+
+/** Returns a function that names new parcels. Names sort by time, and those of one function strictly rise. */
+export function parcelNamer(now: () => number, randomHex: string): () => string {
+  let tick = 0
+  return () => {
+    tick = Math.max(tick + 1, Math.floor(now()) * 1_000)
+    return tick.toString(36).padStart(11, '0') + randomHex.slice(0, 9)
+  }
+}
+
+/** Returns a place as text. That is also the id of a job that was added without one. */
+export function formatPlace({ parcel, at }: JobPlace): string {
+  return `${parcel}-${at}`
+}
+
+/** Reverses `formatPlace`. Returns `undefined` for any other text. */
+export function parsePlace(text: string): JobPlace | undefined {
+  const [, parcel, at] = /^([\da-z]{20})-(0|[1-9]\d{0,6})$/.exec(text) ?? []
+  return parcel === undefined ? undefined : { parcel, at: Number(at) }
+}
+
+function bucketOf(name: string): number {
+  return hashOfName(name) % bucketCount
+}
+
+function bucketsOf(folder: string): string[] {
+  return Array.from({ length: bucketCount }, (_, bucket) => `${folder}/${bucket}`)
+}

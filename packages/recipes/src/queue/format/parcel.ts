@@ -1,0 +1,139 @@
+/**
+ * A *parcel*: up to 32 jobs that were added together, with one priority. Its znode has their states as JSON, and
+ * changes by compare-and-set. A job never moves to another parcel, and a parcel is deleted with its last job.
+ */
+import type { ReadResult } from '@conclave/core'
+import type { RecordedError } from '../../jobs/runs/run-record.ts'
+import { format, parseStored } from './stored-json.ts'
+
+/** A parcel takes no further job once it has this many, or its data would exceed this size. */
+export const parcelLimits = { jobCount: 32, dataBytes: 8_192 }
+/** What a job counts against `maxBytes`, beside its values: about the memory of its znodes if it is alone in them. */
+export const jobOverheadBytes = 600
+export const keepFailedMs = 14 * 24 * 3_600_000
+
+/**
+ * - `waiting`: it is due, and waits for a worker, a limit, or an earlier job of its key.
+ * - `delayed`: it waits for its `delayMs`, a retry, or the time of `later`.
+ * - `running`: a worker has claimed it.
+ * - `failed`: it has no attempt left, and stays for 14 days.
+ * - `done`: it has finished, and stays for its `keepMs`.
+ */
+export type QueueJobState = 'waiting' | 'delayed' | 'running' | 'failed' | 'done'
+
+/** `RetryOptions` with their defaults. */
+export interface RetryRules {
+  readonly attempts: number
+  readonly backoffMs: number
+  readonly maxBackoffMs: number
+}
+
+/** What `add` says about a job. */
+export interface JobTerms {
+  readonly id?: string | undefined
+  readonly key?: string | undefined
+  /** Counts from the creation of the parcel, so that a producer needs no clock. */
+  readonly delayMs?: number | undefined
+  readonly keepMs?: number | undefined
+  readonly retry?: RetryRules | undefined
+  /** The place of a running job that this one has replaced. This one waits until that is gone. */
+  readonly after?: string | undefined
+}
+
+/** The stored form of a job. Times are the leader's. */
+export interface Job extends JobTerms {
+  /** The offset and the length of its data in that of the parcel. */
+  readonly at: number
+  readonly size: number
+  /** Missing while it is waiting or delayed. */
+  readonly state?: 'running' | 'failed' | 'done' | undefined
+  /** The worker of the last claim, until that reports an end. It outlasts a death, so that a late end still counts. */
+  readonly worker?: string | undefined
+  readonly attempts?: number | undefined
+  /** True while the running attempt is the last that its worker allows. */
+  readonly isLast?: true | undefined
+  /** The number of attempts whose worker has vanished. */
+  readonly deaths?: number | undefined
+  /** Overrides `delayMs`, for a retry. */
+  readonly dueMs?: number | undefined
+  readonly endedMs?: number | undefined
+  readonly error?: RecordedError | undefined
+  /** MessagePack in base64. */
+  readonly progress?: string | undefined
+  /** The sizes of its attachments, if it has them. */
+  readonly dataBytes?: number | undefined
+  readonly resultBytes?: number | undefined
+  /** Set for a running job that is deleted when its attempt ends. It no longer holds its id. */
+  readonly fate?: 'replaced' | 'removed' | undefined
+}
+
+/** What the znode of a parcel holds. */
+export interface ParcelContent {
+  readonly priority: number
+  /** The size of the data znode. It counts until the last job has gone. */
+  readonly bytes: number
+  readonly jobs: readonly Job[]
+}
+
+/** A parcel as it is stored. */
+export interface Parcel extends ParcelContent {
+  readonly name: string
+  readonly createdMs: number
+  readonly czxid: number
+  readonly mzxid: number
+  readonly version: number
+  /** The size of its own znode. */
+  readonly textBytes: number
+}
+
+export function formatParcel({ priority, bytes, jobs }: ParcelContent): string {
+  return JSON.stringify({ format, priority, bytes, jobs })
+}
+
+/** Reads the znode at `path`. Throws like `parseStored`. */
+export function parseParcel(name: string, path: string, { data, stat }: ReadResult): Parcel {
+  const { priority, bytes, jobs } = parseStored(data, path) as ParcelContent
+  const { ctime: createdMs, czxid, mzxid, version } = stat
+  return { name, priority, bytes, jobs, createdMs, czxid, mzxid, version, textBytes: data.length }
+}
+
+export function jobAt(jobs: readonly Job[] | undefined, at: number): Job | undefined {
+  return jobs?.find((job) => job.at === at)
+}
+
+/** Returns true if the znode of an id points to this job. */
+export function holdsId(job: Job | undefined): job is Job & { readonly id: string } {
+  return job?.id !== undefined && job.fate === undefined
+}
+
+export function isFinished({ state }: Job): boolean {
+  return state === 'failed' || state === 'done'
+}
+
+/** Returns when a job of a parcel that was created at `createdMs` is due. */
+export function dueMsOf(job: Job, createdMs: number): number {
+  return job.dueMs ?? createdMs + (job.delayMs ?? 0)
+}
+
+/** Returns true if a waiting job is not due yet. One without a delay is due whatever the estimate of the clock says. */
+export function isDelayed(job: Job, createdMs: number, nowMs: number): boolean {
+  return (job.dueMs ?? job.delayMs) !== undefined && dueMsOf(job, createdMs) > nowMs
+}
+
+/** Returns when a finished job is deleted; `Infinity` for another. */
+export function expiryOf({ state, endedMs = Infinity, keepMs = 0 }: Job): number {
+  return endedMs + (state === 'failed' ? keepFailedMs : keepMs)
+}
+
+/** Returns the state that callers see; `undefined` for a job that only waits for its deletion. */
+export function stateOf(job: Job, createdMs: number, nowMs: number): QueueJobState | undefined {
+  if (job.fate === 'removed' || (job.state === 'done' && expiryOf(job) <= nowMs)) return undefined
+  return job.state ?? (isDelayed(job, createdMs, nowMs) ? 'delayed' : 'waiting')
+}
+
+/** Returns what a job counts against `maxBytes`, without its part of the parcel's data. */
+export function weightOf(job: Partial<Job>): number {
+  const texts = (job.id?.length ?? 0) + (job.key?.length ?? 0) + (job.progress?.length ?? 0)
+  const error = job.error === undefined ? 0 : JSON.stringify(job.error).length
+  return jobOverheadBytes + texts + error + (job.dataBytes ?? 0) + (job.resultBytes ?? 0)
+}

@@ -1,0 +1,27 @@
+/** Reads the znodes of a queue that hold JSON. Each has the number of its format. */
+import { Buffer } from 'node:buffer'
+import { CoordinationError } from '@conclave/core'
+
+/** A release that changes the meaning of a field must raise this, first in the queue's root. */
+export const format = 1
+
+export function textOf(data: Uint8Array): string {
+  return Buffer.from(data.buffer, data.byteOffset, data.length).toString()
+}
+
+/** Parses a znode. Throws `UNIMPLEMENTED` for a later format, and `BAD_ARGUMENT` if something else wrote it. */
+export function parseStored(data: Uint8Array, path: string): unknown {
+  let stored: { readonly format?: unknown } | null = null
+  try {
+    stored = JSON.parse(textOf(data)) as { readonly format?: unknown } | null
+  } catch {
+    // The checks below report it.
+  }
+  if (stored?.format === format) return stored
+  if (typeof stored?.format === 'number') {
+    const message = `${path} has format ${stored.format} of queues, and this release knows format ${format}: upgrade Conclave in this process`
+    throw new CoordinationError('UNIMPLEMENTED', message, { path })
+  }
+  const message = `${path} was not written by a queue: use another name for the queue, or delete the znode`
+  throw new CoordinationError('BAD_ARGUMENT', message, { path })
+}

@@ -1,0 +1,81 @@
+/** Finds and counts queues, for apps and for operators' tools. It only scans, so the source can be a stopped peer's data. */
+import type { Call, ReadOptions, ScannedZnode, ZnodeSource } from '@conclave/core'
+import { childPath } from '@conclave/core/internal'
+import { systemClock, type Clock } from '../../support/clock.ts'
+import { decodeName } from '../../support/encoding/names.ts'
+import { ignoring } from '../../support/error-codes.ts'
+import { QueueLayout } from '../format/layout.ts'
+import { dueMsOf, stateOf, weightOf } from '../format/parcel.ts'
+import { defaultSettings, isSetUp, parseSettings } from '../format/settings.ts'
+import type { QueueCounts } from '../types.ts'
+import { forEachParcel } from './parcels.ts'
+
+/** Returns the queues of the processes that have joined at `group`, such as `/shop`, sorted by path. */
+export async function findQueues(
+  source: ZnodeSource,
+  group: string,
+  call?: Call,
+): Promise<{ name: string; group: string; path: string }[]> {
+  const folder = childPath(group, 'queues')
+  const [, ...roots] = await scanned(source, folder, 'children', call)
+  const paths = roots.filter(isSetUp).map(({ path }) => path)
+  return paths
+    .sort()
+    .map((path) => ({ name: decodeName(path.slice(folder.length + 1)), group, path }))
+}
+
+/** Counts the jobs of the queue at `path`, as of the leader's time `nowMs`. A queue that does not exist is empty. */
+export function countJobs(
+  source: ZnodeSource,
+  path: string,
+  nowMs: number,
+  options?: ReadOptions,
+): Promise<QueueCounts> {
+  return countJobsBy(systemClock, source, new QueueLayout(path), nowMs, options)
+}
+
+/** Like `countJobs`, with the clock of an app. */
+export async function countJobsBy(
+  clock: Clock,
+  source: ZnodeSource,
+  layout: QueueLayout,
+  nowMs: number,
+  options: ReadOptions | undefined,
+): Promise<QueueCounts> {
+  const signal = options?.signal
+  const [root] = await scanned(source, layout.root, 'node', options)
+  const { isPaused, maxBytes } = isSetUp(root)
+    ? parseSettings(root.data, layout.root)
+    : defaultSettings
+  const counts = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 }
+  let [bytes, oldestMs] = [0, Infinity]
+  if (isSetUp(root)) {
+    await forEachParcel(source, layout, { clock, signal }, (parcel) => {
+      bytes += parcel.bytes
+      for (const job of parcel.jobs) {
+        const state = stateOf(job, parcel.createdMs, nowMs)
+        bytes += weightOf(job)
+        if (state !== undefined) counts[state] += 1
+        if (state === 'waiting') oldestMs = Math.min(oldestMs, dueMsOf(job, parcel.createdMs))
+      }
+    })
+  }
+  const workers = (await source.exists(layout.workers, { signal }))?.numChildren ?? 0
+  const oldestWaitingMs = counts.waiting === 0 ? undefined : Math.max(0, nowMs - oldestMs)
+  return { ...counts, oldestWaitingMs, isPaused, workers, bytes, maxBytes }
+}
+
+/** Returns nothing for a znode that does not exist. */
+async function scanned(
+  source: ZnodeSource,
+  path: string,
+  depth: 'node' | 'children',
+  options: ReadOptions | undefined,
+): Promise<ScannedZnode[]> {
+  const znodes: ScannedZnode[] = []
+  const scan = async (): Promise<void> => {
+    for await (const znode of source.scan(path, { ...options, depth })) znodes.push(znode)
+  }
+  await scan().catch(ignoring('NO_NODE'))
+  return znodes
+}

@@ -1,0 +1,137 @@
+/** Reads single jobs, and pages of jobs. */
+import { Buffer } from 'node:buffer'
+import type { Session } from '@conclave/core'
+import type { Clock } from '../../support/clock.ts'
+import { unpackValue } from '../../support/encoding/message-pack.ts'
+import { ignoring } from '../../support/error-codes.ts'
+import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
+import { dueMsOf, holdsId, jobAt, stateOf, type Job, type Parcel } from '../format/parcel.ts'
+import type { JobPage, ListedJob, QueueJobState, StoredJob } from '../types.ts'
+import {
+  dataIn,
+  dataPathOf,
+  parcelsPerRead,
+  readIds,
+  readParcels,
+  yieldToEventLoop,
+} from './parcels.ts'
+
+/** What a read needs. */
+export interface Reading {
+  readonly session: Session
+  readonly layout: QueueLayout
+  readonly clock: Clock
+  /** The leader's time. */
+  readonly nowMs: number
+  readonly signal: AbortSignal
+}
+
+export interface LocatedJob {
+  readonly place: JobPlace
+  readonly parcel: Parcel
+  readonly job: Job
+}
+
+/** Finds a job by the id that it was given, or else by its generated one. */
+export async function locateJob(reading: Reading, id: string): Promise<LocatedJob | undefined> {
+  const { session, layout, signal } = reading
+  for (let missed: string | undefined; ;) {
+    const held = (await readIds(session, layout, [id], { read: 'linearizable', signal })).get(id)
+    const place = held ?? parsePlace(id)
+    const found = place && (await jobIn(reading, place))
+    if (held === undefined) return found?.job.id === undefined ? found : undefined
+    if (holdsId(found?.job)) return found
+    // The job has ended, or was replaced, between the two reads.
+    if (missed === formatPlace(held)) return undefined
+    missed = formatPlace(held)
+  }
+}
+
+export async function jobIn(
+  { session, layout, signal }: Reading,
+  place: JobPlace,
+): Promise<LocatedJob | undefined> {
+  const parcel = (await readParcels(session, layout, [place.parcel], { signal })).get(place.parcel)
+  const job = jobAt(parcel?.jobs, place.at)
+  return parcel && job && { place, parcel, job }
+}
+
+export async function getJob(reading: Reading, id: string): Promise<StoredJob | undefined> {
+  const { session, layout, signal, nowMs } = reading
+  for (let missedZxid: number | undefined; ;) {
+    const found = await locateJob(reading, id)
+    const listed = found && listedJobOf(found.parcel, found.job, nowMs)
+    if (found === undefined || listed === undefined) return undefined
+    const { place, parcel, job } = found
+    const paths = [dataPathOf(layout, place, job), layout.attachment(place, 'result')]
+    const [data, result] = await session.findAll(paths, { signal })
+    const isResultGone = job.resultBytes !== undefined && result === undefined
+    if (data !== undefined && !isResultGone) {
+      const value = job.state === 'done' && result ? unpackValue(result.data) : undefined
+      return { ...listed, data: unpackValue(dataIn(data.data, job)), result: value }
+    }
+    // The job has gone meanwhile, and another may have its id.
+    if (missedZxid === parcel.mzxid) return undefined
+    missedZxid = parcel.mzxid
+  }
+}
+
+export async function listJobs(
+  reading: Reading,
+  options: { state: QueueJobState | undefined; after: JobPlace | undefined; limit: number },
+): Promise<JobPage> {
+  const { state, after, limit } = options
+  const jobs: ListedJob[] = []
+  let last = ''
+  for await (const parcels of parcelsInOrder(reading, after?.parcel ?? '')) {
+    for (const parcel of parcels) {
+      for (const job of parcel.jobs) {
+        if (parcel.name === after?.parcel && job.at <= after.at) continue
+        if (state !== undefined && stateOf(job, parcel.createdMs, reading.nowMs) !== state) continue
+        const listed = listedJobOf(parcel, job, reading.nowMs)
+        if (listed === undefined) continue
+        if (jobs.length === limit) return { jobs, next: last }
+        jobs.push(listed)
+        last = formatPlace({ parcel: parcel.name, at: job.at })
+      }
+    }
+  }
+  return { jobs, next: undefined }
+}
+
+/** Yields the parcels from a name on, some at a time, in the order of their names. It reads only the names of the rest. */
+export async function* parcelsInOrder(reading: Reading, from: string): AsyncGenerator<Parcel[]> {
+  const { session, layout, clock, signal } = reading
+  if (!(await session.exists(layout.jobs, { read: 'linearizable', signal }))) return
+  const lists = layout.buckets.map(async (bucket) => {
+    const all = await session.children(bucket, { signal }).catch(ignoring('NO_NODE'))
+    return all?.filter((name) => name >= from) ?? []
+  })
+  const names = (await Promise.all(lists)).flat().sort()
+  for (let at = 0; at < names.length; at += parcelsPerRead) {
+    if (at % (8 * parcelsPerRead) === 0 && at > 0) await yieldToEventLoop(clock)
+    const some = await readParcels(session, layout, names.slice(at, at + parcelsPerRead), {
+      signal,
+    })
+    yield [...some.values()].filter((parcel) => parcel !== undefined)
+  }
+}
+
+function listedJobOf(parcel: Parcel, job: Job, nowMs: number): ListedJob | undefined {
+  const { name, priority, createdMs } = parcel
+  const state = stateOf(job, createdMs, nowMs)
+  if (state === undefined) return undefined
+  const { key, attempts = 0, endedMs, error, progress } = job
+  return {
+    id: job.id ?? formatPlace({ parcel: name, at: job.at }),
+    state,
+    key,
+    priority,
+    attempts,
+    addedAt: new Date(createdMs),
+    dueAt: job.state === undefined ? new Date(dueMsOf(job, createdMs)) : undefined,
+    endedAt: endedMs === undefined ? undefined : new Date(endedMs),
+    error,
+    progress: progress === undefined ? undefined : unpackValue(Buffer.from(progress, 'base64')),
+  }
+}

@@ -1,0 +1,78 @@
+/** The jobs that one worker has claimed, from the commit of each claim to that of its end. They outlast its shifts. */
+import { Fifo, TransientSet } from '@conclave/core/internal'
+import type { LinkedSignal } from '../../support/abort-signals.ts'
+import type { JobPlace } from '../format/layout.ts'
+import type { Job, RetryRules } from '../format/parcel.ts'
+import { isSuspect, type End } from '../transitions.ts'
+import type { Shift } from './shift.ts'
+
+/** For each job that was shorter than a commit, `perJob` more are claimed than there are free slots. */
+const claimingAhead = { perJob: 2, maxCount: 512 }
+
+export interface Claim {
+  readonly shift: Shift
+  readonly place: JobPlace
+  /** As the claim has stored it. */
+  readonly job: Job
+  readonly rules: RetryRules
+  /** True if there was no free slot for it. */
+  readonly isAhead: boolean
+  /** These are known after the commit. */
+  zxid: number
+  plannedMs: number
+  claimedMs: number
+  data: Uint8Array | undefined
+  /** Set when its function starts. */
+  signal: LinkedSignal | undefined
+  /** The progress that is not stored yet. */
+  progress: string | undefined
+  end: End | undefined
+  /** What its function has returned. It is encoded only if the job is kept. */
+  value: unknown
+  /** How long its function took; `Infinity` if it did not run. */
+  ranMs: number
+}
+
+export class Claims {
+  /** Those without an end. */
+  readonly held = new TransientSet<Claim>()
+  readonly unstarted = new Fifo<Claim>()
+  readonly progressed = new Set<Claim>()
+  /** Those whose ends are not stored yet, oldest first. */
+  ended: Claim[] = []
+  aheadCount = 0
+  suspectCount = 0
+
+  get isEmpty(): boolean {
+    return this.held.size + this.ended.length === 0
+  }
+
+  add(claim: Claim): void {
+    this.held.add(claim)
+    this.unstarted.push(claim)
+    if (isSuspect(claim.job)) this.suspectCount += 1
+  }
+
+  end(claim: Claim, end: End): void {
+    claim.end = end
+    claim.data = undefined
+    this.held.delete(claim)
+    this.progressed.delete(claim)
+    this.ended.push(claim)
+    if (isSuspect(claim.job)) this.suspectCount -= 1
+  }
+
+  /** Sets how many jobs to claim ahead, from the ends that are about to be stored. */
+  pace(commitMs: number): void {
+    if (this.ended.length === 0) return
+    const shortCount = this.ended.reduce((sum, { ranMs }) => sum + Number(ranMs < commitMs), 0)
+    this.aheadCount = Math.min(claimingAhead.perJob * shortCount, claimingAhead.maxCount)
+  }
+
+  /** Returns the number of held jobs of each shift. */
+  countByShift(): Map<string, number> {
+    const counts = new Map<string, number>()
+    for (const { shift } of this.held) counts.set(shift.name, (counts.get(shift.name) ?? 0) + 1)
+    return counts
+  }
+}

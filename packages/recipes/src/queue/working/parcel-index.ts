@@ -1,0 +1,375 @@
+/**
+ * A worker's copy of the states of all jobs, ordered by what is to be done with them. It is pure, and each change costs
+ * the jobs of one parcel and a logarithm. A stale copy only causes conflicts, with one exception:
+ *
+ * Invariant: a parcel whose jobs wait for others, by a key or a replacement, enters only in the order of creation. Or a
+ * job could start while an earlier one is unknown.
+ */
+import { hashOfName } from '../../support/encoding/name-hash.ts'
+import { Heap } from '../../support/heap.ts'
+import { parsePlace, type JobPlace } from '../format/layout.ts'
+import {
+  dueMsOf,
+  expiryOf,
+  isDelayed,
+  isFinished,
+  jobAt,
+  weightOf,
+  type Job,
+  type Parcel,
+} from '../format/parcel.ts'
+import { isSuspect } from '../transitions.ts'
+import { KeyLines, type InLines } from './key-lines.ts'
+
+/** A worker takes from another's share what has been ready for `afterMs`, if it has nothing else, or that is `olderMs` older. */
+const stealing = { afterMs: 20, olderMs: 1_000 }
+/** The names of this many deleted parcels are kept, so that a late report of an earlier state does not revive them. */
+const maxDeletedCount = 4_096
+
+/** The current time, as the leader has it at least, and as this process has it. */
+export interface Times {
+  readonly earliestMs: number
+  readonly localMs: number
+}
+
+/** A parcel, with the values that it is ordered by. */
+interface Entry extends InLines<Entry> {
+  parcel: Parcel
+  /** Those of the parcel, or what `assume` has put in their place. */
+  jobs: readonly Job[]
+  isOwn: boolean
+  /** When the oldest job that may start was due, and the local time since which there is one. */
+  readyMs: number
+  readySinceMs: number
+  /** When the next delayed job is due. */
+  delayedMs: number
+  expiryMs: number
+  /** When the oldest failed job ended, and the size that the failed ones keep. */
+  failedMs: number
+  failedBytes: number
+}
+
+/** Jobs of one parcel that may start. */
+export interface Startable {
+  readonly parcel: Parcel
+  readonly jobs: readonly Job[]
+}
+
+function isOlder({ parcel: a }: Entry, { parcel: b }: Entry): boolean {
+  return a.czxid === b.czxid ? a.name < b.name : a.czxid < b.czxid
+}
+
+function startsBefore(a: Entry, b: Entry): boolean {
+  if (a.parcel.priority !== b.parcel.priority) return a.parcel.priority < b.parcel.priority
+  return a.readyMs === b.readyMs ? isOlder(a, b) : a.readyMs < b.readyMs
+}
+
+export class ParcelIndex {
+  /** The size that failed jobs keep. */
+  failedBytes = 0
+  readonly #times: Times
+  readonly #onClaimer: (worker: string) => void
+  readonly #entries = new Map<string, Entry>()
+  readonly #deleted = new Set<string>()
+  readonly #own = new Heap(startsBefore)
+  readonly #foreign = new Heap(startsBefore)
+  readonly #suspects = new Heap(startsBefore)
+  readonly #delayed = new Heap<Entry>((a, b) => a.delayedMs < b.delayedMs)
+  readonly #expiring = new Heap<Entry>((a, b) => a.expiryMs < b.expiryMs)
+  readonly #failed = new Heap<Entry>((a, b) => a.failedMs < b.failedMs)
+  readonly #running = new Set<Entry>()
+  readonly #discarded = new Set<Entry>()
+  readonly #lines = new KeyLines<Entry>(isOlder)
+  /** The entries that wait for a replaced job, by the name of that job's parcel. */
+  readonly #followers = new Map<string, Set<Entry>>()
+  #share = { index: 0, count: 1 }
+
+  /** `parcels` must include all that were created before the newest of them, and still exist. `onClaimer` gets the worker of each running job. */
+  constructor(times: Times, parcels: Parcel[], onClaimer: (worker: string) => void) {
+    this.#onClaimer = onClaimer
+    this.#times = times
+    parcels.sort((a, b) => a.czxid - b.czxid || (a.name < b.name ? -1 : 1))
+    for (const parcel of parcels) this.onWatched(parcel.name, parcel)
+  }
+
+  /** True if jobs wait in the shares of other workers. */
+  get hasForeignBacklog(): boolean {
+    return this.#foreign.first !== undefined
+  }
+
+  /** The leader's time at which `advance` or `expired` has something to do. */
+  get nextTimeMs(): number {
+    const [delayed, expiring] = [this.#delayed.first, this.#expiring.first]
+    return Math.min(delayed?.delayedMs ?? Infinity, expiring?.expiryMs ?? Infinity)
+  }
+
+  /** The local time from which `startable` yields something. */
+  get startableSinceMs(): number {
+    if (this.#own.first !== undefined) return -Infinity
+    return (this.#foreign.first?.readySinceMs ?? Infinity) + stealing.afterMs
+  }
+
+  /** The first suspect that may start. `startable` yields none of them. */
+  get suspect(): Startable | undefined {
+    const entry = this.#suspects.first
+    return entry && { parcel: entry.parcel, jobs: this.#readyJobs(entry).filter(isSuspect) }
+  }
+
+  parcel(name: string): Parcel | undefined {
+    return this.#entries.get(name)?.parcel
+  }
+
+  /** Notes a change that a watch reports. `undefined` stands for a deletion. */
+  onWatched(name: string, parcel: Parcel | undefined): void {
+    const entry = this.#entries.get(name)
+    if (parcel === undefined) this.#delete(name, entry)
+    else if (entry === undefined) {
+      if (!this.#deleted.has(name)) this.#setJobs(this.#add(parcel), parcel.jobs)
+    } else if (parcel.mzxid >= entry.parcel.mzxid) {
+      entry.parcel = parcel
+      this.#setJobs(entry, parcel.jobs)
+    }
+  }
+
+  /** Returns true if the index has this state of a parcel or a later one, so that it need not be parsed. */
+  knows(name: string, mzxid: number): boolean {
+    return (this.parcel(name)?.mzxid ?? -1) >= mzxid || this.#deleted.has(name)
+  }
+
+  /** Notes a state that this process has read or written, perhaps ahead of the watch. */
+  onSeen(name: string, parcel: Parcel | undefined): void {
+    const mayWait = parcel?.jobs.some(({ key, after }) => (key ?? after) !== undefined) === true
+    if (!mayWait || this.#entries.has(name)) this.onWatched(name, parcel)
+  }
+
+  /** Takes ends for granted, so that their transaction can claim the next jobs of their keys. The next state of the parcel undoes it. */
+  assume(name: string, jobs: readonly Job[]): void {
+    const entry = this.#entries.get(name)
+    if (entry?.links !== undefined) this.#setJobs(entry, jobs)
+  }
+
+  /** Divides the parcels among `count` workers, of which this is number `index`. */
+  share(index: number, count: number): void {
+    if (index === this.#share.index && count === this.#share.count) return
+    this.#share = { index, count }
+    for (const entry of this.#entries.values()) {
+      if (entry.isOwn === this.#isOwn(entry.parcel.name)) continue
+      this.#heapOf(entry).delete(entry)
+      entry.isOwn = !entry.isOwn
+      this.#heapOf(entry).toggle(entry, entry.readyMs !== Infinity)
+    }
+  }
+
+  /** Makes the delayed jobs ready that have become due. */
+  advance(): void {
+    const { earliestMs } = this.#times
+    for (let first; (first = this.#delayed.first) && first.delayedMs <= earliestMs;)
+      this.#reorder(first)
+  }
+
+  /** Yields the jobs that this worker should start, the most urgent first. The index must not change meanwhile. */
+  *startable(): Generator<Startable> {
+    const { localMs } = this.#times
+    const next = (): Entry | undefined => {
+      const [own, foreign] = [this.#own.first, this.#foreign.first]
+      if (foreign === undefined || localMs - foreign.readySinceMs < stealing.afterMs) return own
+      if (own === undefined) return foreign
+      const lead = own.parcel.priority - foreign.parcel.priority
+      return lead > 0 || (lead === 0 && own.readyMs - foreign.readyMs >= stealing.olderMs)
+        ? foreign
+        : own
+    }
+    for (const entry of visit(next, (one) => this.#heapOf(one)))
+      yield { parcel: entry.parcel, jobs: this.#readyJobs(entry).filter((job) => !isSuspect(job)) }
+  }
+
+  /** Yields the parcels with a finished job whose time is up. */
+  *expired(nowMs: number): Generator<Parcel> {
+    for (const { parcel, expiryMs } of inOrder(this.#expiring)) {
+      if (expiryMs > nowMs) return
+      yield parcel
+    }
+  }
+
+  /** Yields the parcels with the oldest failed jobs, until the rest keep at most `maxBytes`. */
+  *failedBeyond(maxBytes: number): Generator<Parcel> {
+    let bytes = this.failedBytes
+    if (bytes <= maxBytes) return
+    for (const { parcel, failedBytes } of inOrder(this.#failed)) {
+      yield parcel
+      if ((bytes -= failedBytes) <= maxBytes) return
+    }
+  }
+
+  /** Calls back with each running job. There are only as many as the workers have claimed. */
+  forEachRunning(onJob: (job: Job, parcel: string) => void): void {
+    for (const { parcel } of this.#running)
+      for (const job of parcel.jobs) if (job.state === 'running') onJob(job, parcel.name)
+  }
+
+  /** Yields the running jobs that were removed or replaced. */
+  *discarded(): Generator<{ readonly place: JobPlace; readonly job: Job }> {
+    for (const { parcel } of this.#discarded)
+      for (const job of parcel.jobs)
+        if (job.fate !== undefined) yield { place: { parcel: parcel.name, at: job.at }, job }
+  }
+
+  #add(parcel: Parcel): Entry {
+    const entry: Entry = {
+      parcel,
+      jobs: parcel.jobs,
+      links: undefined,
+      isOwn: this.#isOwn(parcel.name),
+      readyMs: Infinity,
+      readySinceMs: 0,
+      delayedMs: Infinity,
+      expiryMs: Infinity,
+      failedMs: Infinity,
+      failedBytes: 0,
+    }
+    this.#entries.set(parcel.name, entry)
+    return entry
+  }
+
+  #delete(name: string, entry: Entry | undefined): void {
+    if (this.#deleted.size === maxDeletedCount) {
+      const newer = [...this.#deleted].slice(maxDeletedCount / 2)
+      this.#deleted.clear()
+      for (const one of newer) this.#deleted.add(one)
+    }
+    this.#deleted.add(name)
+    if (entry === undefined) return
+    this.#entries.delete(name)
+    entry.parcel = { ...entry.parcel, jobs: [] }
+    this.#setJobs(entry, [])
+  }
+
+  #setJobs(entry: Entry, jobs: readonly Job[]): void {
+    entry.jobs = jobs
+    let keys: Set<string> | undefined
+    for (const job of jobs)
+      if (job.key !== undefined && !isFinished(job)) (keys ??= new Set()).add(job.key)
+    for (const other of this.#lines.set(entry, keys) ?? []) this.#reorder(other)
+    this.#reorder(entry)
+    this.#noteFinished(entry)
+    this.#noteRunning(entry)
+    // Those that still have to wait register again.
+    const followers = this.#followers.get(entry.parcel.name)
+    this.#followers.delete(entry.parcel.name)
+    for (const follower of followers ?? []) this.#reorder(follower)
+  }
+
+  /** Puts an entry where its waiting jobs belong. */
+  #reorder(entry: Entry): void {
+    const { createdMs } = entry.parcel
+    const { earliestMs, localMs } = this.#times
+    let [readyMs, delayedMs, hasSuspect] = [Infinity, Infinity, false]
+    for (const job of this.#unblockedJobs(entry)) {
+      const dueMs = dueMsOf(job, createdMs)
+      if (isDelayed(job, createdMs, earliestMs)) delayedMs = Math.min(delayedMs, dueMs)
+      else if (isSuspect(job)) hasSuspect = true
+      else readyMs = Math.min(readyMs, dueMs)
+    }
+    if (entry.readyMs === Infinity) entry.readySinceMs = localMs
+    entry.readyMs = readyMs
+    entry.delayedMs = delayedMs
+    this.#heapOf(entry).toggle(entry, readyMs !== Infinity)
+    this.#delayed.toggle(entry, delayedMs !== Infinity)
+    this.#suspects.toggle(entry, hasSuspect)
+  }
+
+  /** Goes by what is stored, since an end that is only assumed may still need its claim. */
+  #noteRunning(entry: Entry): void {
+    let [last, hasDiscarded]: [string | undefined, boolean] = [undefined, false]
+    for (const { state, worker = '', fate } of entry.parcel.jobs) {
+      if (state !== 'running') continue
+      if (worker !== last) this.#onClaimer((last = worker))
+      hasDiscarded ||= fate !== undefined
+    }
+    toggle(this.#running, entry, last !== undefined)
+    toggle(this.#discarded, entry, hasDiscarded)
+  }
+
+  #noteFinished(entry: Entry): void {
+    let [expiryMs, failedMs, failedBytes] = [Infinity, Infinity, 0]
+    for (const job of entry.jobs) {
+      if (job.endedMs === undefined) continue
+      expiryMs = Math.min(expiryMs, expiryOf(job))
+      if (job.state !== 'failed') continue
+      failedMs = Math.min(failedMs, job.endedMs)
+      failedBytes += weightOf(job)
+    }
+    // One failed job keeps the data of all.
+    if (failedBytes > 0) failedBytes += entry.parcel.bytes
+    this.failedBytes += failedBytes - entry.failedBytes
+    entry.expiryMs = expiryMs
+    entry.failedMs = failedMs
+    entry.failedBytes = failedBytes
+    this.#expiring.toggle(entry, expiryMs !== Infinity)
+    this.#failed.toggle(entry, failedBytes > 0)
+  }
+
+  #readyJobs(entry: Entry): Job[] {
+    const [{ createdMs }, { earliestMs }] = [entry.parcel, this.#times]
+    return this.#unblockedJobs(entry).filter((job) => !isDelayed(job, createdMs, earliestMs))
+  }
+
+  /** Returns the waiting and delayed jobs that no other job holds back. */
+  #unblockedJobs(entry: Entry): Job[] {
+    const passed = entry.links && new Set<string>()
+    return entry.jobs.filter((job) => {
+      const { key, after } = job
+      if (key !== undefined && !isFinished(job)) {
+        if (passed?.has(key) !== false || !this.#lines.isFirst(entry, key)) return false
+        passed.add(key)
+      }
+      return job.state === undefined && (after === undefined || !this.#follows(entry, after))
+    })
+  }
+
+  /** Returns true if the job at the place `after` still exists. The entry is then reordered when that parcel changes. */
+  #follows(entry: Entry, after: string): boolean {
+    const place = parsePlace(after)
+    if (!place || !jobAt(this.#entries.get(place.parcel)?.jobs, place.at)) return false
+    this.#followers.set(place.parcel, (this.#followers.get(place.parcel) ?? new Set()).add(entry))
+    return true
+  }
+
+  #isOwn(name: string): boolean {
+    // The low bits choose the bucket.
+    return (hashOfName(name) >>> 8) % this.#share.count === this.#share.index
+  }
+
+  #heapOf({ isOwn }: Entry): Heap<Entry> {
+    return isOwn ? this.#own : this.#foreign
+  }
+}
+
+/** Yields what `next` returns. Each entry stays out of its heap until the loop ends. */
+function* visit(
+  next: () => Entry | undefined,
+  heapOf: (entry: Entry) => Heap<Entry>,
+): Generator<Entry> {
+  const taken: Entry[] = []
+  try {
+    for (let entry = next(); entry !== undefined; entry = next()) {
+      yield entry
+      heapOf(entry).delete(entry)
+      taken.push(entry)
+    }
+  } finally {
+    for (const entry of taken) heapOf(entry).set(entry)
+  }
+}
+
+function inOrder(heap: Heap<Entry>): Generator<Entry> {
+  return visit(
+    () => heap.first,
+    () => heap,
+  )
+}
+
+function toggle(set: Set<Entry>, entry: Entry, isIn: boolean): void {
+  if (isIn) set.add(entry)
+  else set.delete(entry)
+}

@@ -1,0 +1,205 @@
+/**
+ * A *shift* is a worker in one session. It has an ephemeral znode, whose name its claims carry. It follows the parcels,
+ * the settings and the other workers, and decides nothing.
+ */
+import { CoordinationError, type Change, type Depth, type Session } from '@conclave/core'
+import { link, type LinkedSignal } from '../../support/abort-signals.ts'
+import { ignoring } from '../../support/error-codes.ts'
+import { Wakeup } from '../../support/wakeup.ts'
+import { retry } from '../../support/writes/retry.ts'
+import { parseParcel, type Parcel } from '../format/parcel.ts'
+import type { QueueState } from '../queue-state.ts'
+import { forEachParcel } from '../reading/parcels.ts'
+import { ParcelIndex } from './parcel-index.ts'
+
+/** How long the jobs of a vanished worker wait for its late ends. */
+const lateEndMs = 20_000
+/** A gap costs a read of all parcels, so the watch may fall far behind. `maxWatchBytes` still bounds it. */
+const highWaterMark = 100_000
+
+export class Shift {
+  readonly name: string
+  readonly session: Session
+  /** Aborts when the shift ends, for any reason. */
+  readonly over: LinkedSignal
+  /** Aborts the signals of the jobs when the shift ends although its session lives. */
+  readonly stopping = link()
+  /** `undefined` while the parcels are being read. */
+  index: ParcelIndex | undefined
+  readonly #state: QueueState
+  readonly #onChange: () => void
+  readonly #rosterDoubted: Wakeup
+  /** The names of the live workers, sorted. */
+  #live: readonly string[] = []
+  /** The workers that have claims, and are gone, with the local time at which that was known. */
+  #vanished = new Map<string, number>()
+  #certain: LinkedSignal | undefined
+
+  constructor(
+    state: QueueState,
+    { name, session, signal }: { name: string; session: Session; signal: AbortSignal },
+    onChange: () => void,
+  ) {
+    this.name = name
+    this.session = session
+    this.#state = state
+    this.#onChange = onChange
+    this.#rosterDoubted = new Wakeup(state.host.sessions.clock)
+    this.over = link(signal)
+    this.over.onRelease(() => {
+      if (!session.alive.aborted) this.stopping.abort(this.over.reason)
+      this.#rosterDoubted.wake()
+      onChange()
+    })
+  }
+
+  /** Aborts when the session may have ended. It is shared, because listening to a native signal is slow. */
+  get certain(): LinkedSignal {
+    if (this.#certain?.aborted !== false) this.#certain = link(this.session.certain())
+    return this.#certain
+  }
+
+  /** The local time from which `isDead` is true for some worker. */
+  get nextDeathMs(): number {
+    const claimers = this.#vanished.size === 0 ? undefined : this.#claimers()
+    let sinceMs = Infinity
+    for (const [name, ms] of this.#vanished)
+      if (claimers?.has(name)) sinceMs = Math.min(sinceMs, ms)
+    return sinceMs + lateEndMs
+  }
+
+  isDead(worker: string, localMs: number): boolean {
+    return localMs >= (this.#vanished.get(worker) ?? Infinity) + lateEndMs
+  }
+
+  /** Registers, and follows the queue until `over` aborts. Rejects if it cannot. */
+  async follow(): Promise<void> {
+    const { session } = this
+    const { layout, clock } = this.#state
+    session.on('state', this.#onChange)
+    try {
+      await this.#state.load(session, true)
+      const create = async (): Promise<unknown> => {
+        // Otherwise the znode could come after `leave`.
+        this.over.throwIfAborted()
+        return session.create(layout.worker(this.name), undefined, { mode: 'ephemeral' })
+      }
+      await Promise.all([this.#retry(create).catch(ignoring('NODE_EXISTS')), clock.learn(session)])
+      await Promise.all([this.#followParcels(), this.#followSettings(), this.#followWorkers()])
+    } catch (error) {
+      this.over.abort(error)
+      throw error
+    } finally {
+      session.off('state', this.#onChange)
+    }
+  }
+
+  /** Deletes the znode. What is still claimed under its name then counts a death. */
+  async leave(): Promise<void> {
+    this.#certain?.release()
+    const path = this.#state.layout.worker(this.name)
+    await this.#retry(() => this.session.delete(path)).catch(ignoring('NO_NODE'))
+  }
+
+  async #followParcels(): Promise<void> {
+    const { layout } = this.#state
+    let loadedZxid = 0
+    const load = async (): Promise<void> => {
+      this.index = undefined
+      const zxid = await this.session.sync()
+      const parcels: Parcel[] = []
+      const reading = { clock: this.#state.host.sessions.clock, signal: this.over.signal }
+      // The watch reports the later ones, in their order.
+      await forEachParcel(this.session, layout, reading, (parcel) => {
+        if (parcel.czxid <= zxid) parcels.push(parcel)
+      })
+      loadedZxid = zxid
+      this.index = new ParcelIndex(this.#state.clock, parcels, this.#onClaimer)
+      this.#shareParcels()
+    }
+    await this.#watch(layout.jobs, 'subtree', load, (change) => {
+      const name = layout.parcelAt(change.path)
+      if (name === undefined || this.index === undefined) return
+      if (change.type === 'deleted') this.index.onWatched(name, undefined)
+      else if (change.zxid > loadedZxid && !this.index.knows(name, change.zxid))
+        this.index.onWatched(name, parseParcel(name, change.path, change))
+    })
+  }
+
+  #followSettings(): Promise<void> {
+    const state = this.#state
+    const load = (): Promise<void> => state.load(this.session, false)
+    return this.#watch(state.layout.root, 'children', load, (change) => {
+      if (change.type !== 'deleted') state.onRead(change.path, change)
+      Object.keys(state.usage.value.running).forEach(this.#onClaimer)
+    })
+  }
+
+  async #followWorkers(): Promise<void> {
+    const { wake } = this.#rosterDoubted
+    const readOnDoubt = async (): Promise<void> => {
+      while (!this.over.aborted) {
+        await this.#retry(() => this.#readWorkers())
+        this.#onChange()
+        await this.#rosterDoubted.wait(Infinity)
+      }
+    }
+    const load = (): Promise<void> => Promise.resolve().then(wake)
+    await Promise.all([
+      this.#watch(this.#state.layout.workers, 'children', load, wake),
+      readOnDoubt(),
+    ])
+  }
+
+  /** A worker has its znode before it claims. So one whose claim was known before the read, and that is missing, is gone for good. */
+  async #readWorkers(): Promise<void> {
+    const { layout, clock } = this.#state
+    const claimers = this.#claimers()
+    this.#live = await this.session.children(layout.workers)
+    if (!this.#live.includes(this.name)) {
+      const message = `the worker of ${this.#state.what} has to start again: somebody has deleted its znode`
+      throw new CoordinationError('NO_NODE', message, { path: layout.worker(this.name) })
+    }
+    const gone = [...claimers].filter((name) => !this.#live.includes(name))
+    this.#vanished = new Map(gone.map((name) => [name, this.#vanished.get(name) ?? clock.localMs]))
+    this.#claimers().forEach(this.#onClaimer)
+    this.#shareParcels()
+  }
+
+  #shareParcels(): void {
+    if (this.#live.length > 0) this.index?.share(this.#live.indexOf(this.name), this.#live.length)
+  }
+
+  readonly #onClaimer = (worker: string): void => {
+    if (!this.#live.includes(worker) && !this.#vanished.has(worker)) this.#rosterDoubted.wake()
+  }
+
+  /** Returns the workers that have a running job, or count against `maxRunning`. */
+  #claimers(): Set<string> {
+    const names = new Set(Object.keys(this.#state.usage.value.running))
+    this.index?.forEachRunning(({ worker = '' }) => names.add(worker))
+    return names
+  }
+
+  /** Calls `load` once the watch has begun, and again after each gap. */
+  async #watch(
+    path: string,
+    depth: Depth,
+    load: () => Promise<void>,
+    onChange: (change: Exclude<Change, { readonly type: 'gap' }>) => void,
+  ): Promise<void> {
+    const { session } = this
+    const changes = session.watch(path, { depth, signal: this.over.signal, highWaterMark })
+    await this.#retry(() => session.sync().then(load))
+    this.#onChange()
+    for await (const change of changes) {
+      if (change.type === 'gap') await this.#retry(load)
+      else onChange(change)
+      this.#onChange()
+    }
+  }
+
+  #retry<T>(task: () => Promise<T>): Promise<T> {
+    return retry(this.#state.dependenciesIn(this.session), task)
+  }
+}

@@ -1,0 +1,345 @@
+/**
+ * The worker of one queue in one app. Its loop starts the claimed jobs, and asks the writer for a turn whenever there is
+ * something to store or to claim. It outlasts sessions, so that it can report the end of a job in the next one.
+ */
+import { CoordinationError, type Session } from '@conclave/core'
+import type { RecordedError } from '../../jobs/runs/run-record.ts'
+import { link, orAborted } from '../../support/abort-signals.ts'
+import { asNotice } from '../../support/application-callbacks.ts'
+import type { Binding } from '../../support/calls/binding.ts'
+import type { Grace } from '../../support/calls/grace.ts'
+import { startTimer } from '../../support/clock.ts'
+import { codeOf } from '../../support/error-codes.ts'
+import type { Supervisor } from '../../support/ownership/supervisor.ts'
+import type { Problem } from '../../support/problem.ts'
+import { Wakeup } from '../../support/wakeup.ts'
+import type { WorkerRules } from '../arguments.ts'
+import type { Parcel } from '../format/parcel.ts'
+import { jobFailedError } from '../job-failed.ts'
+import type { QueueState } from '../queue-state.ts'
+import type { Parcels } from '../reading/parcels.ts'
+import type { QueueJob } from '../types.ts'
+import type { Draft } from '../writing/draft.ts'
+import type { Participant, Turn } from '../writing/writer.ts'
+import { correctedUsage, waitMsOf } from './agenda.ts'
+import { Claims, type Claim } from './claims.ts'
+import { idOf, runJob, storedError, type RunContext } from './run-job.ts'
+import { Shift } from './shift.ts'
+import { WorkerTurn, type TurnResult } from './turn.ts'
+import { DropReports } from './upkeep.ts'
+
+/** A job that was claimed ahead is returned if it has not started by then. */
+const maxAheadMs = 100
+const progressEveryMs = 1_000
+/** The pause after the ensemble has refused a turn. */
+const refusedMs = 1_000
+/** A job that waits for nothing ends within this many microtasks. */
+const quietTickCount = 24
+
+/** What a worker needs of its app. */
+export interface WorkerDependencies {
+  readonly state: QueueState
+  readonly grace: Grace
+  /** Resolves after the writer's next transaction, or its next look at the worker. */
+  readonly requestTurn: () => Promise<unknown>
+  readonly update: RunContext['update']
+}
+
+export class QueueWorker implements Participant {
+  readonly #dependencies: WorkerDependencies
+  readonly #state: QueueState
+  readonly #rules: WorkerRules
+  readonly #fn: (job: QueueJob) => unknown
+  readonly #id: string
+  readonly #claims = new Claims()
+  readonly #bindings = new WeakSet<Binding>()
+  readonly #wakeup: Wakeup
+  readonly #drops: DropReports
+  #shift: Shift | undefined
+  #shiftCount = 0
+  #context: RunContext | undefined
+  #runnerCount = 0
+  #isStopping = false
+  #hasRequestedTurn = false
+  /** Set while there are claims. It resolves when all their ends are stored. */
+  #busy: { readonly ended: Promise<void>; readonly end: () => void } | undefined
+  /** Counts the starts and ends of jobs. */
+  #stepCount = 0
+  #commitMs = 0
+  /** Local times: before which no turn is requested, and before which no progress is stored. */
+  #resumeMs = -Infinity
+  #progressMs = -Infinity
+  #timer: { readonly atMs: number; readonly cancel: () => void } | undefined
+  #failure: unknown
+
+  constructor(
+    dependencies: WorkerDependencies,
+    fn: (job: QueueJob) => unknown,
+    rules: WorkerRules,
+  ) {
+    const { state } = dependencies
+    this.#dependencies = dependencies
+    this.#state = state
+    this.#fn = fn
+    this.#rules = rules
+    this.#id = state.host.sessions.entropy.id().slice(0, 12)
+    this.#wakeup = new Wakeup(state.host.sessions.clock)
+    this.#drops = new DropReports(state.what)
+  }
+
+  /** The failure of the last job or turn, or else a disagreement about the options. */
+  get problem(): Problem | undefined {
+    const error = this.#failure ?? this.#state.disagreement
+    return error === undefined ? undefined : { type: 'failing', error }
+  }
+
+  /** Returns true if the binding is that of one of this worker's jobs. */
+  owns(binding: Binding | undefined): boolean {
+    return binding !== undefined && this.#bindings.has(binding)
+  }
+
+  /** Claims no further job. Resolves when the running ones have ended. */
+  async windDown(): Promise<void> {
+    this.#isStopping = true
+    this.#wakeup.wake()
+    await this.#busy?.ended
+  }
+
+  /** Runs the loop until `ended` has resolved, and all ends are stored. */
+  async run(ended: Promise<void>): Promise<void> {
+    const over = link()
+    void ended.then(() => {
+      over.abort(undefined)
+      this.#wakeup.wake()
+    })
+    while (!over.aborted || this.#busy !== undefined || this.#hasRequestedTurn) {
+      this.#step()
+      await this.#wakeup.wait(Infinity)
+    }
+    this.#timer?.cancel()
+    this.#drops.report(this.#state.clock.localMs)
+  }
+
+  /** Works in one session, until the signal aborts. */
+  async workIn(session: Session, signal: AbortSignal, supervisor: Supervisor): Promise<void> {
+    const name = `${this.#id}${(this.#shiftCount += 1)}`
+    const shift = new Shift(this.#state, { name, session, signal }, this.#wakeup.wake)
+    this.#shift = shift
+    this.#context ??= this.#contextWith(supervisor)
+    try {
+      await orAborted(shift.follow(), shift.over)
+    } finally {
+      // If the session has ended, the jobs that still run must not keep the next shift waiting.
+      await orAborted(this.#drain(), session.alive)
+        .then(() => shift.leave())
+        .catch(() => undefined)
+      this.#shift = undefined
+    }
+  }
+
+  async quiet(): Promise<void> {
+    for (let tickCount = 0; tickCount < quietTickCount && this.#claims.held.size > 0;) {
+      const stepCount = this.#stepCount
+      await Promise.resolve()
+      tickCount = stepCount === this.#stepCount ? tickCount + 1 : 0
+    }
+  }
+
+  unknownParcels(): string[] {
+    const { ended, progressed } = this.#claims
+    const isUnknown = ({ place, zxid }: Claim): boolean =>
+      (this.parcel(place.parcel)?.mzxid ?? -1) < zxid
+    return [...ended, ...progressed].filter(isUnknown).map(({ place }) => place.parcel)
+  }
+
+  parcel(name: string): Parcel | undefined {
+    return this.#shift?.index?.parcel(name)
+  }
+
+  onParcels(parcels: Parcels): void {
+    for (const [name, parcel] of parcels) this.#shift?.index?.onSeen(name, parcel)
+    this.#wakeup.wake()
+  }
+
+  beginTurn(draft: Draft, session: Session): Turn {
+    const [state, claims] = [this.#state, this.#claims]
+    const { localMs } = state.clock
+    const shift = this.#shift?.session === session ? this.#shift : undefined
+    const storesProgress = claims.progressed.size > 0 && localMs >= this.#progressMs
+    claims.pace(this.#commitMs)
+    const context = {
+      state,
+      rules: this.#rules,
+      claims,
+      shift,
+      mayClaim: this.#mayStart(shift) && localMs >= this.#resumeMs,
+      storesProgress,
+      correctedUsage: () => correctedUsage(state, claims, this.#id, shift),
+      onDone: (result: TurnResult) => {
+        if (storesProgress) this.#progressMs = localMs + progressEveryMs
+        this.#onTurnDone(result)
+      },
+    }
+    return new WorkerTurn(context, draft, session)
+  }
+
+  onRefused(error: unknown): void {
+    const { host, what, clock } = this.#state
+    const claims = this.#claims
+    if (codeOf(error) !== codeOf(this.#failure) && !host.sessions.closing.aborted)
+      host.onError(error, what)
+    this.#failure = error
+    this.#resumeMs = clock.localMs + refusedMs
+    // Without what makes them grow, the ends may be accepted.
+    claims.progressed.clear()
+    for (const claim of claims.ended) {
+      if (claim.end?.type === 'done' && claim.value !== undefined)
+        claim.end = { type: 'done', error: storedError(error) }
+      claim.value = claim.progress = undefined
+    }
+    // There will be no other session. The jobs are run again, as after a crash.
+    if (host.sessions.closing.aborted) claims.ended = []
+    this.#wakeup.wake()
+  }
+
+  #step(): void {
+    const [state, claims] = [this.#state, this.#claims]
+    const { localMs } = state.clock
+    this.#review(localMs)
+    if (claims.isEmpty) {
+      this.#busy?.end()
+      this.#busy = undefined
+    }
+    if (this.#drops.nextMs <= localMs) this.#drops.report(localMs)
+    let waitMs = Infinity
+    if (!this.#hasRequestedTurn) {
+      const facts = { state, claims, rules: this.#rules, workerId: this.#id, shift: this.#shift }
+      const turnMs = waitMsOf(facts, this.#mayStart(this.#shift), this.#progressMs)
+      waitMs = Math.max(turnMs, this.#resumeMs - localMs)
+      if (waitMs <= 0) void this.#requestTurn()
+    }
+    const returnMs = (claims.unstarted.first?.claimedMs ?? Infinity) + maxAheadMs
+    this.#wakeAt(Math.min(waitMs > 0 ? localMs + waitMs : Infinity, returnMs, this.#drops.nextMs))
+  }
+
+  /** Starts the claims that have a slot, returns those that should not wait, and aborts those that were removed. */
+  #review(localMs: number): void {
+    const { unstarted, held } = this.#claims
+    for (const { job, place } of held.size > 0 ? (this.#shift?.index?.discarded() ?? []) : []) {
+      for (const claim of held) {
+        if (claim.place.parcel !== place.parcel || claim.place.at !== place.at) continue
+        if (claim.signal === undefined) claim.data = undefined
+        else if (job.fate === 'removed')
+          claim.signal.abort(new CoordinationError('NO_NODE', `job ${idOf(claim)} was removed`))
+      }
+    }
+    while (unstarted.first !== undefined && this.#isSpoiled(unstarted.first, localMs))
+      this.#claims.end(unstarted.shift() as Claim, { type: 'released' })
+    while (this.#runnerCount < this.#rules.concurrency && unstarted.size > 0) void this.#runAll()
+  }
+
+  /** Runs claimed jobs one after the other, in one of the slots. */
+  async #runAll(): Promise<void> {
+    const [{ clock }, claims] = [this.#state, this.#claims]
+    this.#runnerCount += 1
+    let { localMs } = clock
+    for (let claim; (claim = claims.unstarted.shift());) {
+      this.#stepCount += 1
+      if (this.#isSpoiled(claim, localMs)) claims.end(claim, { type: 'released' })
+      else {
+        const end = await runJob(claim, this.#context as RunContext)
+        const startMs = localMs
+        localMs = clock.localMs
+        claim.ranMs = localMs - startMs
+        claims.end(claim, end)
+        if (end.type === 'done') this.#failure = undefined
+        else if (end.type === 'failed' && end.retryMs === undefined)
+          this.#onFailed(claim, end.error)
+      }
+      if (!this.#hasRequestedTurn) this.#wakeup.wake()
+    }
+    this.#runnerCount -= 1
+  }
+
+  /** Returns true if a claim that has not started should be returned. */
+  #isSpoiled({ shift, data, isAhead, claimedMs }: Claim, localMs: number): boolean {
+    if (data === undefined || !this.#mayStart(shift)) return true
+    return isAhead && localMs - claimedMs >= maxAheadMs
+  }
+
+  #mayStart(shift: Shift | undefined): boolean {
+    if (this.#isStopping || this.#dependencies.grace.hasBegun) return false
+    if (shift === undefined || this.#state.settings.value.isPaused) return false
+    return !shift.over.aborted && !shift.certain.aborted
+  }
+
+  async #requestTurn(): Promise<void> {
+    this.#hasRequestedTurn = true
+    await this.#dependencies.requestTurn().catch((error: unknown) => this.onRefused(error))
+    this.#hasRequestedTurn = false
+    this.#wakeup.wake()
+  }
+
+  #onTurnDone({ claims, failed, dropped, commitMs }: TurnResult): void {
+    const { host, what, clock } = this.#state
+    this.#commitMs = commitMs ?? this.#commitMs
+    for (const claim of claims) this.#claims.add(claim)
+    if (claims.length > 0) this.#beginBusy()
+    // They are returned, and would be claimed again at once.
+    if (claims.some(({ data }) => data === undefined)) this.#resumeMs = clock.localMs + refusedMs
+    for (const one of failed) {
+      const error = this.#onFailed(one, one.job.error)
+      host.onError(error, `job ${idOf(one)} of ${what}`)
+    }
+    this.#drops.add(dropped)
+    this.#wakeup.wake()
+  }
+
+  #onFailed(job: Pick<Claim, 'job' | 'place'>, cause: RecordedError | undefined): Error {
+    return (this.#failure = asNotice(jobFailedError(idOf(job), this.#state.what, cause)))
+  }
+
+  /** Lets the grace period of a shutdown wait until the last end is stored. */
+  #beginBusy(): void {
+    if (this.#busy !== undefined) return
+    let end = (): void => undefined
+    const ended = new Promise<void>((resolve) => (end = resolve))
+    this.#busy = { ended, end }
+    void this.#dependencies.grace.duringRun(this.#state.what, () => ended)
+  }
+
+  /** Resolves when nothing is claimed, and no transaction that could claim something is in flight. */
+  async #drain(): Promise<void> {
+    do {
+      await this.#busy?.ended
+      await this.#dependencies.requestTurn()
+    } while (this.#busy !== undefined)
+  }
+
+  /** A timer that is too early stays, because it only causes a step that finds nothing to do. */
+  #wakeAt(atMs: number): void {
+    if (atMs >= (this.#timer?.atMs ?? Infinity)) return
+    this.#timer?.cancel()
+    const waitMs = Math.max(1, Math.ceil(atMs - this.#state.clock.localMs))
+    const cancel = startTimer(this.#state.host.sessions.clock, waitMs, () => {
+      this.#timer = undefined
+      this.#wakeup.wake()
+    })
+    this.#timer = { atMs, cancel }
+  }
+
+  #contextWith(supervisor: Supervisor): RunContext {
+    return {
+      state: this.#state,
+      rules: this.#rules,
+      fn: this.#fn,
+      supervisor,
+      bindings: this.#bindings,
+      update: this.#dependencies.update,
+      onProgress: (claim) => {
+        if (this.#claims.progressed.size === 0) this.#wakeup.wake()
+        this.#claims.progressed.add(claim)
+      },
+    }
+  }
+}

@@ -1,0 +1,219 @@
+/**
+ * The changes of one transaction, before it is sent. It is pure: later changes see earlier ones, and a draft that
+ * meets a conflict is thrown away.
+ *
+ * Invariant: the znode of an id, and the attachments of a job, change only together with the job's parcel. So the
+ * parcel's version guards them all.
+ */
+import type { Attachment, JobPlace } from '../format/layout.ts'
+import {
+  holdsId,
+  jobAt,
+  parcelLimits,
+  weightOf,
+  type Job,
+  type JobTerms,
+  type Parcel,
+  type ParcelContent,
+} from '../format/parcel.ts'
+
+/** With one more parcel, a transaction of this size still fits into the 1 MiB of ZooKeeper's requests. */
+const maxTxnBytes = 640 * 1024
+
+/** What is known of the stored queue. */
+export interface DraftBasis {
+  /** A lower bound of the leader's time. */
+  readonly nowMs: number
+  /** The size that an operation adds to a transaction, beside its data. */
+  readonly operationBytes: number
+  readonly parcel: (name: string) => Parcel | undefined
+  /** Returns true if a parcel was just read, whether it exists or not. */
+  readonly wasRead: (name: string) => boolean
+  /** Returns the place that the znode of an id has; `undefined` if it is missing, or was not read. */
+  readonly placeOfId: (id: string) => JobPlace | undefined
+  readonly nameParcel: () => string
+}
+
+/** A parcel that the transaction writes. */
+export interface DraftedParcel extends ParcelContent {
+  readonly name: string
+  /** `undefined` for a new one. */
+  readonly stored: Parcel | undefined
+  readonly jobs: Job[]
+  bytes: number
+  /** The data of the jobs of a new one. */
+  readonly data: Uint8Array[]
+}
+
+/** The write of a znode that has no version check of its own. Without a `value`, the znode is deleted. */
+export interface DraftedValue<Value> {
+  readonly wasStored: boolean
+  readonly value: Value | undefined
+}
+
+export interface DraftedAttachment extends DraftedValue<Uint8Array> {
+  readonly place: JobPlace
+  readonly kind: Attachment
+}
+
+export class Draft {
+  readonly nowMs: number
+  readonly parcels = new Map<string, DraftedParcel>()
+  readonly ids = new Map<string, DraftedValue<JobPlace>>()
+  readonly attachments = new Map<string, DraftedAttachment>()
+  /** By how much the queue grows, as `maxBytes` counts it. */
+  readonly growth = { jobCount: 0, bytes: 0 }
+  /** True if the transaction adds a job. */
+  hasAdds = false
+  /** The next text of the znode `usage`, if it changes. */
+  usage: string | undefined
+  readonly #basis: DraftBasis
+  /** The new parcel that takes the next job of each priority. */
+  readonly #open = new Map<number, DraftedParcel>()
+  /** The name of the last new parcel with each key. */
+  readonly #lastOfKey = new Map<string, string>()
+  #txnBytes = 0
+
+  constructor(basis: DraftBasis) {
+    this.#basis = basis
+    this.nowMs = basis.nowMs
+  }
+
+  /** Returns true if the transaction can take a change with this much data. An empty one takes any. */
+  hasRoomFor(bytes: number): boolean {
+    return this.#txnBytes === 0 || this.#txnBytes + bytes <= maxTxnBytes
+  }
+
+  /** Returns a parcel as it is stored, without the changes of this draft. */
+  stored(name: string): Parcel | undefined {
+    return this.parcels.get(name)?.stored ?? this.#basis.parcel(name)
+  }
+
+  /** Returns true if the draft goes by a state of a parcel that is not older than a zxid. */
+  knows(name: string, zxid: number): boolean {
+    return (this.stored(name)?.mzxid ?? -1) >= zxid || this.#basis.wasRead(name)
+  }
+
+  /** Returns when a parcel was created, or about when it will be. */
+  createdMsOf(name: string): number {
+    return this.stored(name)?.createdMs ?? this.nowMs
+  }
+
+  parcel(name: string): ParcelContent | undefined {
+    return this.parcels.get(name) ?? this.#basis.parcel(name)
+  }
+
+  job({ parcel, at }: JobPlace): Job | undefined {
+    return jobAt(this.parcel(parcel)?.jobs, at)
+  }
+
+  /** Returns the place of the job that holds an id. */
+  holderOf(id: string): JobPlace | undefined {
+    const place = this.ids.has(id) ? this.ids.get(id)?.value : this.#basis.placeOfId(id)
+    const job = place && this.job(place)
+    return holdsId(job) && job.id === id ? place : undefined
+  }
+
+  /** Adds a job. No other job may hold its id. */
+  add(data: Uint8Array, priority: number, terms: JobTerms): JobPlace {
+    const parcel = this.#parcelFor(data.length, priority, terms.key)
+    const place = { parcel: parcel.name, at: parcel.bytes }
+    const job: Job = { at: parcel.bytes, size: data.length, ...terms }
+    parcel.jobs.push(job)
+    parcel.data.push(data)
+    parcel.bytes += data.length
+    this.hasAdds = true
+    this.growth.jobCount += 1
+    this.growth.bytes += data.length + weightOf(job)
+    this.#txnBytes += data.length + textBytesOf(job)
+    if (job.id !== undefined) this.#setId(job.id, place)
+    return place
+  }
+
+  /** Changes a job that exists, or deletes it. */
+  put(place: JobPlace, next: Job | undefined): void {
+    const parcel = this.#touch(place.parcel)
+    const index = parcel.jobs.findIndex(({ at }) => at === place.at)
+    const old = parcel.jobs[index] as Job
+    if (holdsId(old) && !holdsId(next)) this.#releaseId(old.id, place)
+    const growthBytes = (next === undefined ? 0 : weightOf(next)) - weightOf(old)
+    this.growth.bytes += growthBytes
+    if (next !== undefined) {
+      parcel.jobs[index] = next
+      if (next.error !== old.error || next.progress !== old.progress)
+        this.#txnBytes += textBytesOf(next)
+      else this.#txnBytes += claimBytes
+      return
+    }
+    if (old.dataBytes !== undefined) this.attach(place, 'data', undefined)
+    if (old.resultBytes !== undefined) this.attach(place, 'result', undefined)
+    parcel.jobs.splice(index, 1)
+    this.growth.jobCount -= 1
+    if (parcel.jobs.length > 0) return
+    this.growth.bytes -= parcel.bytes
+    if (this.#open.get(parcel.priority) === parcel) this.#open.delete(parcel.priority)
+  }
+
+  /** Writes or deletes an attachment. Call this before `put` notes its size in the job. */
+  attach(place: JobPlace, kind: Attachment, value: Uint8Array | undefined): void {
+    const name = `${place.parcel} ${place.at} ${kind}`
+    const wasStored =
+      this.attachments.get(name)?.wasStored ?? this.job(place)?.[`${kind}Bytes`] !== undefined
+    this.attachments.set(name, { place, kind, wasStored, value })
+    this.#txnBytes += this.#basis.operationBytes + (value?.length ?? 0)
+  }
+
+  /** An add that has not read the id may have taken it. Its create then meets a conflict, as it should. */
+  #releaseId(id: string, { parcel, at }: JobPlace): void {
+    const taker = this.ids.get(id)?.value
+    if (taker === undefined || (taker.parcel === parcel && taker.at === at))
+      this.#setId(id, undefined)
+  }
+
+  #setId(id: string, value: JobPlace | undefined): void {
+    this.ids.set(id, { wasStored: this.ids.get(id)?.wasStored ?? value === undefined, value })
+    this.#txnBytes += this.#basis.operationBytes
+  }
+
+  #touch(name: string): DraftedParcel {
+    const known = this.parcels.get(name)
+    if (known !== undefined) return known
+    const stored = this.#basis.parcel(name) as Parcel
+    const { priority, bytes, jobs, textBytes } = stored
+    this.#txnBytes += textBytes
+    return this.#include({ name, stored, priority, bytes, jobs: [...jobs], data: [] })
+  }
+
+  /** The order of a key's jobs is that of their parcels, so a job never joins a parcel before the last of its key. */
+  #parcelFor(dataBytes: number, priority: number, key: string | undefined): DraftedParcel {
+    let parcel = this.#open.get(priority)
+    if (
+      parcel === undefined ||
+      parcel.data.length === parcelLimits.jobCount ||
+      parcel.bytes + dataBytes > parcelLimits.dataBytes ||
+      (key !== undefined && parcel.name < (this.#lastOfKey.get(key) ?? ''))
+    ) {
+      const name = this.#basis.nameParcel()
+      parcel = this.#include({ name, stored: undefined, priority, bytes: 0, jobs: [], data: [] })
+      this.#open.set(priority, parcel)
+    }
+    if (key !== undefined) this.#lastOfKey.set(key, parcel.name)
+    return parcel
+  }
+
+  #include(parcel: DraftedParcel): DraftedParcel {
+    this.parcels.set(parcel.name, parcel)
+    this.#txnBytes += 2 * this.#basis.operationBytes
+    return parcel
+  }
+}
+
+/** The most that a claim or an end without an error adds to the JSON of a job. */
+const claimBytes = 100
+
+/** Returns an upper bound of the size of a job's JSON. A character takes at most six bytes there. */
+function textBytesOf({ id = '', key = '', progress = '', error, retry }: Job): number {
+  const errorBytes = error === undefined ? 0 : 3 * JSON.stringify(error).length
+  const rest = retry === undefined ? 120 : 200
+  return rest + 6 * (id.length + key.length) + progress.length + errorBytes
+}

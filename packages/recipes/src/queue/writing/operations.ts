@@ -1,0 +1,60 @@
+/** Turns a draft into the operations of a transaction. */
+import { Buffer } from 'node:buffer'
+import type { Bytes, Stat, Transaction } from '@conclave/core'
+import { formatPlace, type QueueLayout } from '../format/layout.ts'
+import { formatParcel, type Parcel } from '../format/parcel.ts'
+import type { Parcels } from '../reading/parcels.ts'
+import type { Draft } from './draft.ts'
+
+/**
+ * Adds the writes of parcels, ids and attachments. Returns a function that gives the parcels as they are after the
+ * commit, from the stat of a znode that the transaction has set.
+ */
+export function addOperations(
+  txn: Transaction,
+  layout: QueueLayout,
+  draft: Draft,
+): (commit: Stat) => Parcels {
+  const textSizes = new Map<string, number>()
+  for (const parcel of draft.parcels.values()) {
+    const { name, stored, jobs, data } = parcel
+    if (jobs.length === 0) {
+      if (stored) txn.delete(layout.parcel(name), stored.version).delete(layout.data(name))
+      continue
+    }
+    const text = Buffer.from(formatParcel(parcel))
+    textSizes.set(name, text.length)
+    if (stored) txn.set(layout.parcel(name), text, stored.version)
+    else txn.create(layout.data(name), Buffer.concat(data)).create(layout.parcel(name), text)
+  }
+  for (const [id, { wasStored, value }] of draft.ids)
+    write(txn, layout.id(id), wasStored, value && formatPlace(value))
+  for (const { place, kind, wasStored, value } of draft.attachments.values())
+    write(txn, layout.attachment(place, kind), wasStored, value)
+
+  return ({ mzxid, mtime }) => {
+    const parcels: Parcels = new Map()
+    for (const { name, stored, priority, bytes, jobs } of draft.parcels.values()) {
+      const parcel: Parcel = {
+        name,
+        priority,
+        bytes,
+        jobs,
+        createdMs: stored?.createdMs ?? mtime,
+        czxid: stored?.czxid ?? mzxid,
+        mzxid,
+        version: stored ? stored.version + 1 : 0,
+        textBytes: textSizes.get(name) ?? 0,
+      }
+      parcels.set(name, jobs.length === 0 ? undefined : parcel)
+    }
+    return parcels
+  }
+}
+
+function write(txn: Transaction, path: string, wasStored: boolean, data: Bytes | undefined): void {
+  if (data === undefined) {
+    if (wasStored) txn.delete(path)
+  } else if (wasStored) txn.set(path, data)
+  else txn.create(path, data)
+}

@@ -1,0 +1,282 @@
+/**
+ * Writes the transactions of one app to one queue, one at a time. Each has the calls that are waiting, and the *turn* of
+ * the app's worker: its ends, claims and upkeep. A conflict discards the draft, and the next one starts from fresh reads.
+ */
+import { Buffer } from 'node:buffer'
+import type { ReadResult, Session, Stat, Transaction } from '@conclave/core'
+import { codeOf, isEnding, isMemoryFull } from '../../support/error-codes.ts'
+import { isConflict, isTransient } from '../../support/writes/retry.ts'
+import type { BatchWriter, Lane, QueuedWrite } from '../../support/writes/write-queue.ts'
+import { receiptIfApplied, type Receipt } from '../../table/receipt.ts'
+import { formatPlace, parcelNamer } from '../format/layout.ts'
+import { jobOverheadBytes, type Parcel } from '../format/parcel.ts'
+import type { QueueState } from '../queue-state.ts'
+import { yieldToEventLoop, type Parcels } from '../reading/parcels.ts'
+import { Account } from './account.ts'
+import type { Change, ChangeContext } from './changes.ts'
+import { Draft } from './draft.ts'
+import { addOperations } from './operations.ts'
+import { noReadings, read, type Readings } from './readings.ts'
+
+/** The calls of one transaction have at most this many jobs, and beyond the first call this much data. */
+export const batchLimits = { jobCount: 1_024, bytes: 256 * 1024, retryCount: 16 }
+/** After `prompt` conflicts in a row the writer backs off. After `fatal` it gives up, since somebody has deleted a znode. */
+const conflictCounts = { prompt: 2, fatal: 100 }
+const maxBackoffMs = 100
+/** A caller that repeats a refused add would otherwise starve the event loop. */
+const maxBatchesWithoutWrite = 100
+
+/** A worker, as the writer sees it. */
+export interface Participant {
+  /** Resolves when the jobs that end without waiting for anything have ended, so that the next turn has their ends. */
+  quiet(): Promise<void>
+  /** Returns the parcels that its turn needs, and that it does not know. */
+  unknownParcels(): string[]
+  parcel(name: string): Parcel | undefined
+  /** Notes parcels that were read or written. */
+  onParcels(parcels: Parcels): void
+  beginTurn(draft: Draft, session: Session): Turn
+  /** Notes that the ensemble has refused a transaction that had nothing but turns. */
+  onRefused(error: unknown): void
+}
+
+/** A worker's part of one transaction. */
+export interface Turn {
+  planEnds(): void
+  /** Comes last, so that it can claim what the transaction adds. */
+  planClaims(): void
+  /** Adds its checks to the transaction, which is about to be sent. */
+  onSending(txn: Transaction): void
+  /** `commit` is the stat of a znode that the transaction has set; `undefined` if there was nothing to write. */
+  onCommitted(commit: Stat | undefined): Promise<void>
+}
+
+type Call = QueuedWrite<Change, unknown>
+
+/** A draft, with what follows from its commit. */
+interface Plan {
+  readonly draft: Draft
+  readonly turns: readonly Turn[]
+  readonly results: ReadonlyMap<Call, unknown>
+}
+
+export class QueueWriter implements BatchWriter<Change, unknown> {
+  /** There are two only while one is stopping. */
+  readonly workers = new Set<Participant>()
+  readonly #state: QueueState
+  readonly #account: Account
+  readonly #nameParcel: () => string
+  #isLoaded = false
+  /** False while adds find their ids free. A taken one then shows as a conflict, and the usual add needs no read. */
+  #readsIds = false
+  /** The parcels of the last draft that met a conflict. */
+  #doubted: readonly string[] = []
+  #conflictCount = 0
+  #writelessCount = 0
+  /** True if the ends have left no room for the first call. */
+  #isCallsFirst = false
+
+  constructor(state: QueueState) {
+    const { clock, entropy } = state.host.sessions
+    this.#state = state
+    this.#account = new Account(state.layout)
+    this.#nameParcel = parcelNamer(() => clock.now(), entropy.id())
+  }
+
+  async write(lane: Lane<Change, unknown>, session: Session, signal: AbortSignal): Promise<void> {
+    for (const worker of this.workers) await worker.quiet()
+    const calls = nextBatchOf(lane.waiting)
+    const receipt = await this.#prepare(session, calls)
+    const readings = await this.#read(session, calls)
+    const plan = this.#plan(session, calls, readings)
+    const { draft } = plan
+    if (draft.parcels.size === 0 && draft.usage === undefined) {
+      await this.#finish(plan, undefined)
+      this.#writelessCount = (this.#writelessCount + 1) % maxBatchesWithoutWrite
+      if (this.#writelessCount === 0) await yieldToEventLoop(this.#state.host.sessions.clock)
+      return
+    }
+    try {
+      await this.#commit(lane, session, receipt, plan)
+    } catch (error) {
+      if (isTransient(error) || isEnding(error) || session.alive.aborted) throw error
+      lane.onAnswered()
+      if (isMemoryFull(error)) lane.onMemoryFull()
+      if (isConflict(error) && this.#conflictCount < conflictCounts.fatal)
+        await this.#onConflict(draft, signal)
+      else this.#onRefused(plan, error)
+    }
+  }
+
+  /** Loads the settings, the receipt and the size, as far as they are not known well enough. */
+  async #prepare(session: Session, calls: readonly Call[]): Promise<Receipt> {
+    const [state, account] = [this.#state, this.#account]
+    let addedBytes = 0
+    for (const { item } of calls)
+      if (item.adds !== undefined) addedBytes += item.bytes + item.adds.length * jobOverheadBytes
+    if (!this.#isLoaded || (addedBytes > 0 && state.hasUnstoredOptions))
+      await state.load(session, addedBytes > 0)
+    this.#isLoaded = true
+    const receipt = account.receipt ?? (await account.open(state.dependenciesIn(session)))
+    const { localMs } = state.clock
+    const { maxBytes } = state.settings.value
+    if (addedBytes > 0 && account.isStale(addedBytes, maxBytes, localMs))
+      await account.measure(session, localMs)
+    // A full queue must not refuse a job that it already has.
+    if (account.bytes + 2 * addedBytes > maxBytes) this.#readsIds = true
+    return receipt
+  }
+
+  async #read(session: Session, calls: readonly Call[]): Promise<Readings> {
+    const { layout, clock } = this.#state
+    const wanted = { ids: [] as string[], parcels: [...this.#doubted], dataOfIds: [] as string[] }
+    for (const worker of this.workers) wanted.parcels.push(...worker.unknownParcels())
+    for (const { item } of calls) {
+      if (item.parcel !== undefined) wanted.parcels.push(item.parcel)
+      if (item.id !== undefined) wanted.ids.push(item.id)
+      if (item.id !== undefined && item.needsData === true) wanted.dataOfIds.push(item.id)
+      for (const { terms, replaces } of item.adds ?? [])
+        if (terms.id !== undefined && (replaces || this.#readsIds)) wanted.ids.push(terms.id)
+    }
+    const isNeeded = wanted.ids.length + wanted.parcels.length > 0
+    const readings = isNeeded ? await read(session, layout, wanted) : noReadings
+    this.#doubted = []
+    if (wanted.ids.length > 0) this.#readsIds = readings.places.size > 0
+    if (isNeeded) for (const worker of this.workers) worker.onParcels(readings.parcels)
+    if (readings.parcels.size + this.workers.size > 0 && !clock.isKnown(session))
+      await clock.learn(session)
+    return readings
+  }
+
+  #plan(session: Session, calls: readonly Call[], readings: Readings): Plan {
+    const { layout, clock, settings, what } = this.#state
+    const draft = new Draft({
+      nowMs: Math.floor(clock.earliestMs),
+      operationBytes: Buffer.byteLength(layout.root) + 200,
+      parcel: (name) => this.#latest(name, readings.parcels),
+      wasRead: (name) => readings.parcels.has(name),
+      placeOfId: (id) => readings.places.get(id),
+      nameParcel: this.#nameParcel,
+    })
+    const context: ChangeContext = {
+      what,
+      maxBytes: settings.value.maxBytes,
+      bytes: this.#account.bytes,
+      dataOf: (place) => readings.data.get(formatPlace(place)),
+    }
+    const turns = Array.from(this.workers, (worker) => worker.beginTurn(draft, session))
+    const results = new Map<Call, unknown>()
+    const waiting = calls.filter(({ call }) => !call.isSettled)
+    if (!this.#isCallsFirst) for (const turn of turns) turn.planEnds()
+    for (const one of waiting) {
+      if (!draft.hasRoomFor(writtenBytesOf(one.item, readings))) break
+      results.set(one, one.item.apply(draft, context))
+    }
+    if (this.#isCallsFirst) for (const turn of turns) turn.planEnds()
+    this.#isCallsFirst = !this.#isCallsFirst && results.size === 0 && waiting.length > 0
+    for (const turn of turns) turn.planClaims()
+    return { draft, turns, results }
+  }
+
+  /** Returns the latest known state of a parcel. */
+  #latest(name: string, read: Parcels): Parcel | undefined {
+    let latest = read.get(name)
+    if (latest === undefined && read.has(name)) return undefined
+    for (const worker of this.workers) {
+      const known = worker.parcel(name)
+      if (known !== undefined && known.mzxid > (latest?.mzxid ?? -1)) latest = known
+    }
+    return latest
+  }
+
+  async #commit(
+    lane: Lane<Change, unknown>,
+    session: Session,
+    receipt: Receipt,
+    plan: Plan,
+  ): Promise<void> {
+    const [state, account] = [this.#state, this.#account]
+    const { layout, clock } = state
+    const { draft, turns, results } = plan
+    const txn = session.txn()
+    // Two checks of one znode ask the leader to spare the reserves of memory. The core's growth-limit.ts reads them.
+    if (draft.hasAdds) txn.check(layout.root, -1)
+    txn.check(layout.root, state.settings.version)
+    const data = account.record(txn, receipt, draft.growth)
+    const usage = draft.usage === undefined ? undefined : Buffer.from(draft.usage)
+    const usageVersion = state.usage.version
+    if (usage !== undefined) txn.set(layout.usage, usage, usageVersion)
+    const parcelsAfter = addOperations(txn, layout, draft)
+    for (const turn of turns) turn.onSending(txn)
+
+    const onApplied = (written: ReadResult): Promise<void> => {
+      const { stat } = written
+      this.#conflictCount = 0
+      account.onWritten({ path: receipt.path, ...written })
+      if (usage !== undefined)
+        state.onRead(layout.usage, { data: usage, stat: { ...stat, version: usageVersion + 1 } })
+      for (const worker of this.workers) worker.onParcels(parcelsAfter(stat))
+      return this.#finish(plan, stat)
+    }
+    const sent = Array.from(results.keys(), ({ call }) => call)
+    lane.onSending(sent, async (later) => {
+      account.forget()
+      const written = await receiptIfApplied(state.dependenciesIn(later), receipt)
+      if (written !== undefined) await onApplied(written)
+    })
+    const sentMs = clock.localMs
+    const committed = await txn.commit()
+    const { stat } = committed.results.find(({ type }) => type === 'set') as { stat: Stat }
+    clock.onWritten(session, stat.mtime, sentMs)
+    await onApplied({ data, stat })
+  }
+
+  async #finish({ turns, results }: Plan, commit: Stat | undefined): Promise<void> {
+    for (const turn of turns) await turn.onCommitted(commit)
+    for (const [{ call }, result] of results) call.resolve(result)
+  }
+
+  async #onConflict(draft: Draft, signal: AbortSignal): Promise<void> {
+    const { clock, entropy } = this.#state.host.sessions
+    this.#isLoaded = false
+    this.#account.forget()
+    this.#readsIds = true
+    this.#doubted = [...draft.parcels.values()].flatMap(({ stored }) => stored?.name ?? [])
+    const lateCount = (this.#conflictCount += 1) - conflictCounts.prompt
+    if (lateCount > 0)
+      await clock.sleep(Math.min(2 ** lateCount, maxBackoffMs) * entropy.fraction(), signal)
+  }
+
+  /** Fails as little as explains a refusal, such as one for memory or a quota. The rest is sent again without it. */
+  #onRefused({ results }: Plan, error: unknown): void {
+    this.#conflictCount = 0
+    const calls = [...results.keys()]
+    const growing = calls.filter(({ item }) => item.bytes > 0 || item.needsData === true)
+    const isAboutSize = codeOf(error) === 'LIMIT_EXCEEDED' || codeOf(error) === 'QUOTA_EXCEEDED'
+    const refused = isAboutSize && growing.length > 0 ? growing : calls
+    for (const { call } of refused) call.fail(error)
+    if (refused !== growing) for (const worker of this.workers) worker.onRefused(error)
+  }
+}
+
+function nextBatchOf(waiting: readonly Call[]): Call[] {
+  const calls: Call[] = []
+  let [jobCount, bytes, retryCount] = [0, 0, 0]
+  for (const one of waiting) {
+    jobCount += one.item.adds?.length ?? 1
+    bytes += one.item.bytes
+    retryCount += Number(one.item.needsData === true)
+    const isOver =
+      jobCount > batchLimits.jobCount ||
+      bytes > batchLimits.bytes ||
+      retryCount > batchLimits.retryCount
+    if (isOver && calls.length > 0) break
+    calls.push(one)
+  }
+  return calls
+}
+
+/** The size of a job that is retried is known only from the readings, so it counts as the largest of them. */
+function writtenBytesOf({ bytes, needsData }: Change, { data }: Readings): number {
+  return needsData === true ? Math.max(0, ...Array.from(data.values(), (one) => one.length)) : bytes
+}
