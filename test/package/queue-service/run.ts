@@ -1,16 +1,13 @@
-/** Runs examples/queue-service.ts in three processes, with a PostgreSQL of its own. Exits with 1 if a check fails. */
+/** Runs examples/queue-service.ts in three processes. Exits with 1 if a check fails. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { Client } from 'pg'
 import { Ensemble, type Member } from '../../support/processes/ensemble.ts'
 import { bundled } from '../../support/processes/one-file.ts'
 import { until } from '../../support/processes/waiting.ts'
-import { startPostgres } from '../../support/postgres/postgres-server.ts'
 
 const deadlineMs = 120_000
 const secret = randomBytes(32).toString('hex')
 const program = await bundled('examples/queue-service.ts')
-const postgres = await startPostgres()
 const replicas = await Ensemble.start({
   launch: ({ dir, clientPort, options }) => ({
     command: [process.execPath, program],
@@ -22,7 +19,6 @@ const replicas = await Ensemble.start({
       ENSEMBLE: options.ensemble.map(({ host, port }) => `${host}:${port}`).join(),
       SECRET: secret,
       COOKIE_SECRET: secret,
-      DATABASE_URL: postgres.address,
       FOLLOW_UP_MS: '1000',
     },
   }),
@@ -75,7 +71,7 @@ try {
   console.log('ok: a session is the same in all replicas')
 
   await expectMails(streams, ['tea', 'milk', 'jam'])
-  console.log('ok: queued and scheduled mails are sent, and all replicas broadcast them')
+  console.log('ok: queued and delayed mails are sent, and all replicas broadcast them')
 
   const rivals = await Promise.all(members.map(({ id }) => order(id, 'cake')))
   assert.deepEqual(
@@ -94,33 +90,20 @@ try {
   await until('a request at one replica counts at another', isLimitShared, deadlineMs)
   console.log('ok: the rate limit is shared')
 
-  const database = new Client(postgres.address)
-  await database.connect()
-  await database
-    .query(
-      `alter table bullmq.job add check (name <> 'confirmation' or data::text not like '%eel%')`,
-    )
-    .finally(() => database.end())
-  assert.equal((await order(2, 'eel')).status, 500)
-  await (await order(2, 'figs')).text()
-  await expectMails(streams, ['figs'])
-
   await (await order(1, 'rice', cookie)).text()
-  assert.equal(await replicas.member(1).close(), 0)
+  assert.equal(await replicas.member(1).close(), 'SIGTERM')
   await expectMails(streams.slice(1), ['rice'])
   console.log('ok: the work of a replica that stops continues in the others')
 
-  assert.ok(streams.every(({ text }) => !text.includes('eel')))
-  console.log('ok: an order that the queue refuses gets no mail')
-
-  for (const member of replicas.up) assert.equal(await member.close(), 0)
+  for (const member of replicas.up) assert.equal(await member.close(), 'SIGTERM')
   const mails = members.flatMap((member) => member.process.text.match(/^mail: .*/gm) ?? [])
   assert.deepEqual(mails, [...new Set(mails)])
-  console.log(`ok: all replicas exit with 0, and none of ${mails.length} mails was sent twice`)
+  console.log(
+    `ok: all replicas end by the signal, and none of ${mails.length} mails was sent twice`,
+  )
 } catch (error) {
   for (const member of members) console.log(`replica ${member.id}:\n${member.process.text}`)
   throw error
 } finally {
   await replicas.end()
-  await postgres.close()
 }

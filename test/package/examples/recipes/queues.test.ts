@@ -1,0 +1,104 @@
+/** The examples of docs/recipes/queues.md, and the README's second one. */
+import { join, type App } from 'conclave/recipes'
+import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { expect, test } from 'vitest'
+
+interface Mail {
+  readonly to: string
+  readonly subject: string
+}
+
+const mailAbout = (subject: string): Mail => ({ to: 'ada@example.com', subject })
+
+function joinOne(group: TestEnsemble): Promise<App> {
+  return join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+}
+
+test('a lock runs its callback, and a worker gets the job that was added before it', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await joinOne(group)
+  const done: unknown[] = []
+  const send = (what: unknown, signal: AbortSignal): unknown => done.push(signal.aborted || what)
+  const pay = send
+
+  // Runs in one process at a time.
+  await app.lock('invoice/7', ({ signal }) => pay('invoice/7', signal))
+
+  // A queued job survives crashes and deploys, and is retried if it throws.
+  const mails = app.queue<Mail>('mails')
+  await mails.add({ to: 'ada@example.com', subject: 'Welcome' })
+  mails.work(({ data, signal }) => send(data, signal))
+
+  await group.until(() => done.length === 2)
+  expect(done).toEqual(['invoice/7', mailAbout('Welcome')])
+})
+
+test('jobs start by priority, delay and key, and an id adds one job', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const mails = (await joinOne(group)).queue<Mail>('mails')
+  const [reminder, resetLink, receipt] = [
+    mailAbout('remind'),
+    mailAbout('reset'),
+    mailAbout('paid'),
+  ]
+  const [digest, first, second] = [mailAbout('digest'), mailAbout('first'), mailAbout('second')]
+  await mails.add(mailAbout('old digest'), { id: 'digest-ada' })
+
+  await mails.add(reminder, { delayMs: 86_400_000 })
+  await mails.add(resetLink, { priority: -1 }) // before those with the default of 0
+  await mails.add(receipt, { id: 'receipt-7' }) // adds nothing while that job is there
+  await mails.add(digest, { id: 'digest-ada', replace: true, delayMs: 60_000 }) // debounces
+  await mails.addAll([first, second].map((data) => ({ data, key: 'ada' }))) // one at a time, in order
+
+  expect(await mails.add(receipt, { id: 'receipt-7' })).toEqual({ id: 'receipt-7', isNew: false })
+  const subjects: string[] = []
+  mails.work(({ data }) => subjects.push(data.subject), { concurrency: 1 })
+  await group.advance(61_000)
+  expect(subjects).toEqual(['reset', 'paid', 'first', 'second', 'digest'])
+  expect(await mails.counts()).toMatchObject({ waiting: 0, delayed: 1 })
+})
+
+test('a queue keeps its limits for a process that passes none', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await joinOne(group)
+
+  const hooks = app.queue('webhooks', { maxRunning: 5, rate: { limit: 100, windowMs: 60_000 } })
+
+  await hooks.addAll(Array.from({ length: 101 }, (_, data) => ({ data })))
+  ;(await joinOne(group)).queue('webhooks').work(() => undefined)
+  await group.advance(30_000)
+  expect(await hooks.counts()).toMatchObject({ waiting: 1 })
+})
+
+test('run returns the result of a job', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await joinOne(group)
+  const countOrders = (month: string): number => month.length
+
+  const reports = app.queue<string, number>('reports')
+  reports.work(async ({ data, progress }) => {
+    progress('counting')
+    return countOrders(data)
+  })
+  const count = await reports.run('2027-01', { timeoutMs: 30_000 })
+
+  expect(count).toBe(7)
+})
+
+test('failed jobs are listed, and run again after retry', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const mails = (await joinOne(group)).queue<Mail>('mails')
+  let callCount = 0
+  mails.work(({ fatal }) => {
+    if ((callCount += 1) === 1) throw fatal(new Error('the mailbox is full'))
+  })
+  await mails.add(mailAbout('Welcome'))
+  await group.advance(1_000)
+
+  const { jobs } = await mails.list({ state: 'failed' })
+  for (const { id } of jobs) await mails.retry(id)
+
+  await group.advance(1_000)
+  expect([jobs.length, callCount]).toEqual([1, 2])
+  expect(await mails.counts()).toMatchObject({ failed: 0, waiting: 0 })
+})
