@@ -1,5 +1,5 @@
 /**
- * For NestJS 10 to 12: a module that joins the other processes, and jobs of `@nestjs/schedule` that run in one of them.
+ * For NestJS 10 to 12: a module that joins the other processes, jobs of `@nestjs/schedule` that run in one of them, and workers of queues.
  *
  * @module conclave/nest
  */
@@ -12,3 +12,4 @@ export {
 } from './adapters/nest-module.ts'
 export type { AdapterOptions, HostedAppOptions } from './adapters/nest-parts.ts'
 export { Once, type OnceJobOptions } from './adapters/once-jobs.ts'
+export { QueueWorker, type QueueWorkerOptions } from './adapters/queue-workers.ts'

@@ -1,4 +1,4 @@
-/** The NestJS module. hosted-app.ts opens and closes its app, and once-jobs.ts implements `@Once()`. */
+/** The NestJS module. hosted-app.ts opens and closes its app, and once-jobs.ts and queue-workers.ts implement its decorators. */
 import { Inject, Module, type DynamicModule, type FactoryProvider } from '@nestjs/common'
 import {
   DiscoveryModule,
@@ -7,6 +7,7 @@ import {
   ModuleRef,
   ModulesContainer,
 } from '@nestjs/core'
+import { DecoratedMethods } from './decorated-methods.ts'
 import {
   App,
   checkHostVersion,
@@ -17,6 +18,7 @@ import {
   type Job,
 } from './nest-parts.ts'
 import { OnceJobs } from './once-jobs.ts'
+import { QueueWorkers } from './queue-workers.ts'
 
 /** How `forRootAsync` gets the options: as the factory of a provider. */
 export interface ConclaveModuleAsyncOptions extends Pick<DynamicModule, 'imports'> {
@@ -142,9 +144,20 @@ export class ConclaveModule {
           inject: [App],
         },
         {
+          provide: DecoratedMethods,
+          useFactory: (discovery: DiscoveryService, scanner: MetadataScanner) =>
+            new DecoratedMethods(discovery, scanner),
+          inject: [DiscoveryService, MetadataScanner],
+        },
+        {
+          provide: QueueWorkers,
+          useFactory: (app: App, methods: DecoratedMethods) => new QueueWorkers(app, methods),
+          inject: [App, DecoratedMethods],
+        },
+        {
           provide: OnceJobs,
           useFactory: (...given: ConstructorParameters<typeof OnceJobs>) => new OnceJobs(...given),
-          inject: [App, DiscoveryService, MetadataScanner, ModuleRef],
+          inject: [App, DecoratedMethods, ModuleRef],
         },
         {
           provide: ConclaveJobs,

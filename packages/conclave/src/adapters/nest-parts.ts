@@ -4,7 +4,16 @@
  */
 export { CoordinationError } from '@conclave/core'
 export { messageOf } from '@conclave/core/internal'
-export { App, systemClock, type Job, type JobOptions, type JobRun } from '@conclave/recipes'
+export {
+  App,
+  systemClock,
+  type Job,
+  type JobOptions,
+  type JobRun,
+  type QueueJob,
+  type QueueLimits,
+  type WorkerOptions,
+} from '@conclave/recipes'
 export { fireHostOf } from './fire-host.ts'
 export { FireWaits } from './fire-waits.ts'
 export { claimFire, claimPathOf } from './fires.ts'

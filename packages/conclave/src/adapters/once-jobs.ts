@@ -3,8 +3,9 @@
  * which process runs it. With options, the method becomes a job of `app.schedule`, because no NestJS timer would
  * trigger a retry after a crash. A *fire* is one scheduled time of a job.
  */
-import type { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
+import type { ModuleRef } from '@nestjs/core'
 import type { SchedulerRegistry } from '@nestjs/schedule'
+import type { DecoratedMethods, MethodMetadata } from './decorated-methods.ts'
 import {
   claimFire,
   claimPathOf,
@@ -27,8 +28,7 @@ type Method = (this: object, ...args: unknown[]) => unknown
 export type OnceJobOptions = Omit<JobOptions, 'timeZone'>
 
 /** The metadata that `@Once()` stores for a method. */
-interface OnceMetadata {
-  readonly target: object
+interface OnceMetadata extends MethodMetadata {
   readonly options: OnceJobOptions | undefined
 }
 
@@ -43,10 +43,6 @@ interface CronMetadata {
   readonly waitForCompletion?: boolean
 }
 
-/**
- * The metadata of a method with `@Once()`. It belongs to the class and the method's name, not to the function, which
- * another decorator can replace.
- */
 const onceMetadata = Symbol('@Once()')
 /** Maps each provider or controller to the `OnceJobs` of its application. */
 const jobsOf = new WeakMap<object, OnceJobs>()
@@ -97,8 +93,7 @@ export function Once(options?: OnceJobOptions): MethodDecorator {
 /** Finds and runs the `@Once()` methods of one NestJS application. */
 export class OnceJobs {
   readonly #app: App
-  readonly #discovery: DiscoveryService
-  readonly #scanner: MetadataScanner
+  readonly #decorated: DecoratedMethods
   readonly #moduleRef: ModuleRef
   /** By the names of their jobs. */
   readonly #methods = new Map<string, readonly [instance: object, key: string]>()
@@ -106,34 +101,17 @@ export class OnceJobs {
   #registry: SchedulerRegistry | undefined
   #waits: FireWaits | undefined
 
-  constructor(
-    app: App,
-    discovery: DiscoveryService,
-    scanner: MetadataScanner,
-    moduleRef: ModuleRef,
-  ) {
+  constructor(app: App, decorated: DecoratedMethods, moduleRef: ModuleRef) {
     this.#app = app
-    this.#discovery = discovery
-    this.#scanner = scanner
+    this.#decorated = decorated
     this.#moduleRef = moduleRef
   }
 
   /** Finds the methods with `@Once()`. Throws `BAD_OPTION` if one could never run, so that the start fails, not the job. */
   async onModuleInit(): Promise<void> {
-    for (const wrapper of [
-      ...this.#discovery.getProviders(),
-      ...this.#discovery.getControllers(),
-    ]) {
-      const instance: unknown = wrapper.instance
-      if (typeof instance !== 'object' || instance === null) continue
-      for (const key of this.#onceMethodsOf(instance)) {
-        if (!wrapper.isDependencyTreeStatic()) {
-          const message = `the method ${key} with @Once() would never run, because ${String(wrapper.name)} or one of its dependencies is request-scoped: move the job to a provider without such a dependency`
-          throw new CoordinationError('BAD_OPTION', message)
-        }
-        this.#methods.set(cronOf(instance, key).name, [instance, key])
-        jobsOf.set(instance, this)
-      }
+    for (const [instance, key] of this.#decorated.find(onceMetadata)) {
+      this.#methods.set(cronOf(instance, key).name, [instance, key])
+      jobsOf.set(instance, this)
     }
     if (this.#methods.size === 0) return
     // Import lazily: applications without such jobs need not install the package.
@@ -246,16 +224,6 @@ export class OnceJobs {
     if (!scheduledRuns.has(run)) return
     const message = `the method ${key} did not run: a decorator above @Once() must call it with its arguments, and await it`
     throw new CoordinationError('BAD_OPTION', message)
-  }
-
-  /** Returns the names of the methods with `@Once()`, unless a subclass overrides them. */
-  #onceMethodsOf(instance: object): readonly string[] {
-    const prototype = Object.getPrototypeOf(instance) as object | null
-    if (prototype === null) return []
-    return this.#scanner.getAllMethodNames(prototype).filter((key) => {
-      const found = Reflect.getMetadata(onceMetadata, prototype, key) as OnceMetadata | undefined
-      return found !== undefined && Reflect.get(found.target, key) === Reflect.get(prototype, key)
-    })
   }
 }
 
