@@ -3,10 +3,13 @@
  * can change with any release.
  */
 export {
+  countQueues,
   encodeName,
   followTopic,
   jobCondition,
   openMap,
+  openQueue,
+  queueCondition,
   troubledFirst,
   type JobCondition,
 } from '@conclave/recipes'

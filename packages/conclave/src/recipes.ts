@@ -101,6 +101,7 @@ export {
   type OpeningOptions,
   type Overview,
   type OverviewOptions,
+  type QueueState,
   type Owner,
   type OwnershipProof,
   type PartitionerOptions,

@@ -32,6 +32,13 @@ export {
 export type { PartitionMember, PartitionsState } from './overview/partitions.ts'
 export { planKeysByNextTime, type FailedPlan, type SchedulesState } from './overview/schedules.ts'
 export type { Place } from './overview/places.ts'
+export {
+  countQueues,
+  queueCondition,
+  queuePathOf,
+  type QueueCondition,
+  type QueueState,
+} from './overview/queues.ts'
 export { openerOf } from './app/session-source.ts'
 export { join, joinKeys, type AppOptions } from './app/join.ts'
 export type { OpeningOptions, SessionHost, SessionSource } from './app/session-source.ts'

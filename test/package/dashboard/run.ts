@@ -14,6 +14,7 @@ import { checkFirstVisit } from './first-visit.ts'
 import { checkJobs } from './jobs.ts'
 import { checkKilledVoter } from './killed-voter.ts'
 import { startEnsemble, startShop } from './lively-ensemble.ts'
+import { checkQueues } from './queues.ts'
 
 const sessionCount = 1_000
 const znodeCount = 10_000
@@ -156,6 +157,7 @@ try {
   await checkChanges(browser, address, session)
   say('a value is changed with the keyboard, and never over that of somebody else')
   await checkJobs(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
+  await checkQueues(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
   await checkEveryday(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
   await checkFirstVisit(browser, { peer: first, address }, say)
   await checkKilledVoter(browser)

@@ -14,6 +14,7 @@ import { jobs } from './ensemble/jobs.ts'
 import { locks, unlock } from './ensemble/locks.ts'
 import { maps } from './ensemble/maps.ts'
 import { members } from './ensemble/members.ts'
+import { queues } from './ensemble/queues.ts'
 import { sessions } from './ensemble/sessions.ts'
 import { status } from './ensemble/status.ts'
 import { follow } from './owners/follow.ts'
@@ -40,7 +41,19 @@ const groups: readonly CommandGroup[] = [
   { title: 'Programs that only one process may run', commands: [lock, lead, once] },
   {
     title: 'The ensemble',
-    commands: [status, health, members, sessions, locks, unlock, jobs, maps, handover, doctor],
+    commands: [
+      status,
+      health,
+      members,
+      sessions,
+      locks,
+      unlock,
+      jobs,
+      queues,
+      maps,
+      handover,
+      doctor,
+    ],
   },
   {
     title: 'Backups',

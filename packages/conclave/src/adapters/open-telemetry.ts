@@ -1,10 +1,10 @@
 /**
- * Reports the metrics of peers, jobs and stores to OpenTelemetry. OpenTelemetry has no instrument for pre-aggregated
+ * Reports the metrics of peers, jobs, queues and stores to OpenTelemetry. OpenTelemetry has no instrument for pre-aggregated
  * histograms, so each duration becomes two gauges, as for Node's event loop delay: the median and the 99th percentile
  * of about the last minute.
  */
 import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '@opentelemetry/api'
-import type { App } from '@conclave/recipes'
+import type { App, Place } from '@conclave/recipes'
 import { refuseUnknownKeys, requireBag, machineClock } from '@conclave/runtime'
 import { bucketBoundsMs, type HistogramReading } from '../peer/driver/histogram.ts'
 import { inspected, readingsOf, type MonitoredPeer } from '../peer/monitoring/inspection.ts'
@@ -19,7 +19,9 @@ import { sessionMetric, sessionValues } from '../admin/metrics/session-metric.ts
 import { checkHostVersion } from '../platform/host-versions.ts'
 import { jobMetrics, jobValues } from './job-metrics.ts'
 import { isApp } from '../options/require-app.ts'
-import { storeMetrics, storesOf } from './store-metrics.ts'
+import { itemsOf, type AppGauges } from './app-gauges.ts'
+import { queueGauges } from './queue-metrics.ts'
+import { storeGauges } from './store-metrics.ts'
 
 /** Options of `instrument`. */
 export interface InstrumentOptions {
@@ -41,7 +43,7 @@ interface Reported {
 const quantiles = { p50: 0.5, p99: 0.99 }
 
 /**
- * Reports the metrics of a peer, or of the jobs and stores of an `App`, to OpenTelemetry until `source` is closed. Call
+ * Reports the metrics of a peer, or of the jobs, queues and stores of an `App`, to OpenTelemetry until `source` is closed. Call
  * this function after the SDK has started: without a provider, there is nowhere to report to.
  */
 export async function instrument(
@@ -56,7 +58,8 @@ export async function instrument(
   const meter = provider.getMeter('conclave')
   if (isApp(known)) {
     instrumentJobs(known, meter)
-    instrumentStores(known, meter)
+    instrumentGauges(storeGauges, known, meter)
+    instrumentGauges(queueGauges, known, meter)
     if (known.peer === undefined) instrumentSession(known, meter)
   } else instrumentPeer(known, meter)
 }
@@ -73,20 +76,22 @@ function instrumentSession(app: App, meter: Meter): void {
   meter.addBatchObservableCallback(report, [gauge])
 }
 
-function instrumentStores(app: App, meter: Meter): void {
-  const instruments = storeMetrics.flatMap((metric) =>
+function instrumentGauges<Item extends Place>(
+  gauges: AppGauges<Item>,
+  app: App,
+  meter: Meter,
+): void {
+  const instruments = gauges.metrics.flatMap((metric) =>
     instrumentsOf(meter, metric).map(([, instrument]) => ({ metric, instrument })),
   )
   const observed = instruments.map(({ instrument }) => instrument)
   const report: BatchObservableCallback = async (result) => {
-    for (const store of await storesOf([app])) {
-      const attributes = {
-        'conclave.group': app.path,
-        'conclave.store.kind': store.kind,
-        'conclave.store.name': store.name,
-      }
+    for (const item of await itemsOf(gauges, [app])) {
+      const attributes = Object.fromEntries(
+        gauges.labels.map(([field, attribute]) => [attribute, String(item[field])]),
+      )
       for (const { metric, instrument } of instruments) {
-        const value = metric.read(store)
+        const value = metric.read(item)
         if (value !== undefined) result.observe(instrument, value, attributes)
       }
     }

@@ -1,8 +1,8 @@
 /**
- * Registers the metrics of peers, jobs and stores with prom-client. The metrics are plain objects with a `get` method,
+ * Registers the metrics of peers, jobs, queues and stores with prom-client. The metrics are plain objects with a `get` method,
  * because prom-client's own classes cannot take a pre-aggregated histogram.
  */
-import type { App } from '@conclave/recipes'
+import type { App, Place } from '@conclave/recipes'
 import type { Metric, Registry } from 'prom-client'
 import { inspected, readingsOf, type MonitoredPeer } from '../peer/monitoring/inspection.ts'
 import type { Peer } from '../peer/api/peer.ts'
@@ -20,7 +20,9 @@ import { sessionMetric, sessionValues } from '../admin/metrics/session-metric.ts
 import { checkHostVersion } from '../platform/host-versions.ts'
 import { jobMetrics, jobValues } from './job-metrics.ts'
 import { isApp } from '../options/require-app.ts'
-import { storeMetrics, storesOf } from './store-metrics.ts'
+import { itemsOf, type AppGauges } from './app-gauges.ts'
+import { queueGauges } from './queue-metrics.ts'
+import { storeGauges } from './store-metrics.ts'
 
 /** The peers of a registry. Their ids are a label of each value. */
 class RegisteredPeers {
@@ -61,7 +63,7 @@ const registered = new WeakMap<Registry, RegisteredPeers>()
 const registeredApps = new WeakMap<Registry, Set<App>>()
 
 /**
- * Adds the metrics of a peer, or of the jobs and stores of an `App`, to a registry of prom-client, until `source` is
+ * Adds the metrics of a peer, or of the jobs, queues and stores of an `App`, to a registry of prom-client, until `source` is
  * closed. Several sources can share a registry. Throws if the registry has another metric with one of the names.
  */
 export function register(source: Peer | SharedPeer | App, registry: Registry): void {
@@ -103,17 +105,27 @@ function appsOf(registry: Registry): Set<App> {
       jobValues(metric, apps).map(({ value, ...labels }) => ({ value, labels }))
     registry.registerMetric(metricOf(metric, ['group', 'name'], values))
   }
-  for (const metric of storeMetrics) {
-    const values = async (): Promise<object[]> =>
-      (await storesOf(apps)).flatMap((store) => {
-        const { group, kind, name } = store
-        const value = metric.read(store)
-        return value === undefined ? [] : [{ value, labels: { group, kind, name } }]
-      })
-    registry.registerMetric(metricOf(metric, ['group', 'kind', 'name'], values))
-  }
+  addGauges(storeGauges, apps, registry)
+  addGauges(queueGauges, apps, registry)
   registeredApps.set(registry, apps)
   return apps
+}
+
+function addGauges<Item extends Place>(
+  gauges: AppGauges<Item>,
+  apps: ReadonlySet<App>,
+  registry: Registry,
+): void {
+  const fields = gauges.labels.map(([field]) => field)
+  for (const metric of gauges.metrics) {
+    const values = async (): Promise<object[]> =>
+      (await itemsOf(gauges, apps)).flatMap((item) => {
+        const labels = Object.fromEntries(fields.map((field) => [field, item[field]]))
+        const value = metric.read(item)
+        return value === undefined ? [] : [{ value, labels }]
+      })
+    registry.registerMetric(metricOf(metric, fields, values))
+  }
 }
 
 /** Returns true if none of the metrics is there, as after `clear()`. */

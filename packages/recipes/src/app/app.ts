@@ -37,6 +37,8 @@ import type { HeldLock } from '../lock/held-lock.ts'
 import type { Contender, QueueOptions } from '../lock/queue.ts'
 import type { DirectMap, DirectMapOptions } from '../map/direct/direct-map.ts'
 import type { MapOptions, SharedMap } from '../map/shared-map.ts'
+import { countQueues, type QueueState } from '../overview/queues.ts'
+import { findQueues } from '../queue/reading/inspection.ts'
 import { FoundStores, type StoreState } from '../overview/stores.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
@@ -602,6 +604,17 @@ export class App<Peer = any> implements AsyncDisposable {
         return found.read()
       })
       // Reject with the signal's reason, so that a timeout is reported as `TIMEOUT`. The read would say `ABORTED`.
+      return orAborted(reading, signal)
+    })
+  }
+
+  /** Counts the jobs of this app's queues, and returns those in trouble first. Its cost grows with their backlog. */
+  queues(call?: Call): Promise<readonly QueueState[]> {
+    return this.#reconnecting.pacedRead('queues()', call, (signal) => {
+      const reading = inSession(this.#reconnecting, signal, async (session) => {
+        const paths = (await findQueues(session, this.path, { signal })).map(({ path }) => path)
+        return countQueues(session, paths, this.#reconnecting.clock.now(), { signal })
+      })
       return orAborted(reading, signal)
     })
   }

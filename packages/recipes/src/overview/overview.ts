@@ -1,7 +1,7 @@
 /**
  * `overview`: summarizes the state of all recipes in the tree, for operators and tools. Normally it reads one
- * consistent snapshot. A tree that is too large for a scan is read znode by znode, and a tree with large topics, maps
- * or limiters is read in parts (stores.ts).
+ * consistent snapshot. A tree that is too large for a scan is read znode by znode, and a tree with queues, or large topics,
+ * maps or limiters, is read in parts (stores.ts).
  *
  * The locks of apps come from the lock table, just before that.
  *
@@ -22,7 +22,7 @@ import { recognize } from './contenders.ts'
 import { isRunName, jobAt, maybeRecord, recordAt, type JobRequests, type JobState } from './jobs.ts'
 import { contendersIn, lockAt, type FoundContender, type LockState } from './locks.ts'
 import { groupOwners, partitionsAt, type PartitionsState } from './partitions.ts'
-import { byPath, lastOf, parentOf } from './places.ts'
+import { byPath, lastOf, parentOf, placeOf, type Place } from './places.ts'
 import { FoundSchedules, type SchedulesState } from './schedules.ts'
 import { FoundStores, scanAround, type StoreState } from './stores.ts'
 import { canWalk, walk, type Walked } from './walk.ts'
@@ -49,7 +49,7 @@ export interface GroupState {
 export interface Overview {
   /**
    * The zxid at which the tree was read; 0 if there was nothing to read, or if the tree was read in parts: it was too
-   * large for one scan, or has large `stores`.
+   * large for one scan, or has `queues` or large `stores`.
    */
   readonly zxid: Zxid
   /** The number of znodes that were read. */
@@ -78,6 +78,8 @@ export interface Overview {
   readonly groups: readonly GroupState[]
   /** Topics, maps and limiters, up to 5,000. Their sizes are read separately, not at `zxid`. */
   readonly stores: readonly StoreState[]
+  /** The work queues. `app.queues()` counts their jobs. */
+  readonly queues: readonly Place[]
 }
 
 const znodeBounds = { min: 1, max: 10_000_000, what: 'a number of znodes' }
@@ -91,7 +93,7 @@ const semaphoreSize = /^[1-9]\d{0,6}$/
 
 /**
  * Reads who has which lock, which jobs have run, who has which partitions, and which members are present. It costs one
- * scan of the znodes below `path`, without the contents of large topics, maps and limiters. Rejects with `NO_NODE` if
+ * scan of the znodes below `path`, without the contents of queues and of large topics, maps and limiters. Rejects with `NO_NODE` if
  * `path` does not exist. `timeoutMs` limits each of its reads.
  */
 export async function overview(
@@ -106,14 +108,19 @@ export async function overview(
   if (read !== undefined) await session.exists(path, { ...call, read })
   const stores = new FoundStores(session, call)
   await stores.search(path)
-  const skipped = stores.znodeCount > maxStoreZnodes ? stores.paths : new Set<string>()
+  const skipped = new Set([
+    ...stores.queues,
+    ...(stores.znodeCount > maxStoreZnodes ? stores.paths : []),
+  ])
   const rows = await tableRowsOf(session, path, call)
   const scan = scanAround(session, path, skipped, call)
   const found = await overviewOf(scan, stores, rows, maxZnodes).catch((error: unknown) => {
     if (codeOf(error) !== 'LIMIT_EXCEEDED' || !canWalk(session)) throw error
     return overviewOf(walk(session, path, skipped, call), stores, rows, maxZnodes)
   })
-  return { ...found, zxid: skipped.size > 0 ? zeroZxid : found.zxid, stores: await stores.read() }
+  const measured = await stores.read()
+  const queues = Array.from(stores.queues, placeOf).sort(byPath)
+  return { ...found, zxid: skipped.size > 0 ? zeroZxid : found.zxid, stores: measured, queues }
 }
 
 /** Reads the lock table, unless the source is only a tree. */
@@ -128,7 +135,7 @@ async function overviewOf(
   stores: FoundStores,
   rows: readonly LockRow[],
   maxZnodes: number,
-): Promise<Omit<Overview, 'stores'>> {
+): Promise<Omit<Overview, 'stores' | 'queues'>> {
   const found = new FoundZnodes()
   /**
    * The number of children not seen yet, by parent. A scan silently skips unreadable znodes; only `numChildren` reveals

@@ -20,6 +20,7 @@ const folders = new Set([
   'once',
   'partitions',
   'schedules',
+  'queues',
   'topics',
   'maps',
   'direct-maps',

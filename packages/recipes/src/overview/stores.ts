@@ -1,6 +1,7 @@
 /**
  * Finds the *stores* (topics, maps and limiters) for the overview. A store can have millions of znodes, but keeps its
- * size in a few. This file reads only those, and lets the overview's scan skip the rest.
+ * size in a few. This file reads only those, and lets the overview's scan skip the rest. It finds work queues on the way,
+ * whose znodes the scan always skips.
  */
 import type { Call, ScannedZnode, ZnodeSource } from '@conclave/core'
 import { childPath, isAncestor, parseSize, sumOf } from '@conclave/core/internal'
@@ -8,6 +9,7 @@ import { codeOf } from '../support/error-codes.ts'
 import { Layout } from '../table/layout.ts'
 import { topicAt } from '../topic/inspection.ts'
 import { byPath, isFolder, lastOf, parentOf, placeOf, type Place } from './places.ts'
+import { isQueue } from './queues.ts'
 
 /** A topic, a map or a limiter, with its size. */
 export interface StoreState extends Place {
@@ -27,6 +29,7 @@ const kinds = new Map<string, StoreState['kind']>([
   ['direct-maps', 'direct-map'],
   ['limiters', 'limiter'],
 ])
+const folders = new Set([...kinds.keys(), 'queues'])
 /**
  * Limits of `FoundStores.search`, which runs before the overview's scan: it skips znodes with more than `maxChildren`,
  * and stops after `maxZnodes`. The scan finds any remaining stores.
@@ -40,6 +43,8 @@ const absences: readonly unknown[] = ['NO_NODE', 'NO_AUTH', 'LIMIT_EXCEEDED']
 export class FoundStores {
   /** The total number of znodes in the measured stores. */
   znodeCount = 0
+  /** The paths of the queues. */
+  readonly queues = new Set<string>()
   readonly #source: ZnodeSource
   readonly #call: Call
   readonly #candidates = new Set<string>()
@@ -57,7 +62,7 @@ export class FoundStores {
 
   /** Adds the path as a candidate, and returns true, if its parent is a folder of stores, such as `maps`. */
   add(path: string): boolean {
-    if (!kinds.has(lastOf(parentOf(path)))) return false
+    if (!folders.has(lastOf(parentOf(path)))) return false
     if (!this.#candidates.has(path) && this.#candidates.size < maxStores) {
       this.#candidates.add(path)
       this.#unread.push(path)
@@ -76,7 +81,7 @@ export class FoundStores {
         count += 1
         const name = lastOf(child)
         // Descend into the folders of stores, but not into those of other recipes, such as `locks`.
-        const maxChildren = kinds.has(name) ? maxStores : isFolder(name) ? 0 : search.maxChildren
+        const maxChildren = folders.has(name) ? maxStores : isFolder(name) ? 0 : search.maxChildren
         if (stat.numChildren > 0 && stat.numChildren <= maxChildren) paths.push(child)
       }
     }
@@ -101,7 +106,9 @@ export class FoundStores {
 
   async #readOne(path: string): Promise<void> {
     const kind = kinds.get(lastOf(parentOf(path)))
-    if (kind === 'topic') {
+    if (kind === undefined) {
+      if (await isQueue(this.#source, path, this.#call).catch(ignoreAbsence)) this.queues.add(path)
+    } else if (kind === 'topic') {
       const topic = await topicAt(this.#source, path, this.#call).catch(ignoreAbsence)
       if (topic === undefined) return
       this.znodeCount += topic.batchCount
@@ -112,7 +119,7 @@ export class FoundStores {
         expiringCount: undefined,
         bytes: topic.bytes,
       })
-    } else if (kind !== undefined) {
+    } else {
       // The size of a map or limiter is a sharded counter: the sum of `writers` and its children.
       const { writers, keys } = new Layout(path)
       const [receipts, buckets] = await Promise.all([

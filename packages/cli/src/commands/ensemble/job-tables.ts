@@ -86,7 +86,7 @@ export function historyText(records: readonly JobRecord[]): string {
 }
 
 /** Shows only the last cause, which is the deepest. */
-function errorText(error: RecordedError | undefined): string {
+export function errorText(error: RecordedError | undefined): string {
   if (error === undefined) return ''
   return [error, ...(error.causes ?? []).slice(-1)]
     .map(({ name, message, code = '' }) => {

@@ -1,9 +1,9 @@
-/** Handles the dashboard's form submissions, which change a znode or control a job. Each opens its own session. */
+/** Handles the dashboard's form submissions, which change a znode, or control a job or a queue. Each opens its own session. */
 import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { JobControl, PlanControl } from '@conclave/recipes'
+import { JobControl, openQueue, PlanControl, type QueueControl } from '@conclave/recipes'
 import { readJob } from './job-page.ts'
-import { jobHref, schedulesHref, znodeHref } from './links.ts'
+import { jobHref, queueHref, schedulesHref, znodeHref } from './links.ts'
 import type { TreeReader } from './tree-reader.ts'
 import { bytesOf } from './znode-value.ts'
 
@@ -43,6 +43,11 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
       await readJob(session, path)
       await new JobControl(session, path)[action](call)
       return jobHref(path)
+    case 'pauseQueue':
+    case 'resumeQueue':
+    case 'retryJob':
+    case 'removeJob':
+      return await changeQueue(await openQueue(session, path, call), action, field)
     case 'set':
       await session.set(path, value(), { ...call, version: version() })
       return znodeHref(path)
@@ -66,6 +71,25 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
         'the form has no known action: load the page again',
       )
   }
+}
+
+async function changeQueue(
+  queue: QueueControl,
+  action: 'pauseQueue' | 'resumeQueue' | 'retryJob' | 'removeJob',
+  field: (name: string) => string,
+): Promise<string> {
+  const call = { timeoutMs }
+  if (action === 'pauseQueue' || action === 'resumeQueue') {
+    await (action === 'pauseQueue' ? queue.pause(call) : queue.resume(call))
+    return queueHref(field('znode'))
+  }
+  const [id, state] = [JSON.parse(field('id')) as string, field('state')]
+  // The page can be seconds old. Meanwhile the job may have started, or a new one may have taken its id.
+  const isDone =
+    (await queue.get(id, call))?.state === state &&
+    (await (action === 'retryJob' ? queue.retry(id, call) : queue.remove(id, call)))
+  if (isDone) return queueHref(field('znode'), { state })
+  throw new CoordinationError('BAD_ARGUMENT', `This job is no longer ${state}.`)
 }
 
 /** Returns the error message to show in the form. */

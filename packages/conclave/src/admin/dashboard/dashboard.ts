@@ -3,7 +3,7 @@
  * string alone, so the handler can be mounted at any path.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Overview } from '@conclave/recipes'
+import { queuePathOf } from '@conclave/recipes'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import {
   flagOption,
@@ -36,8 +36,9 @@ import { mapPage } from './map-page.ts'
 import { html, type Markup } from './markup.ts'
 import { eventSection, overviewPage, type OverviewFacts } from './overview-page.ts'
 import { schedulePage, schedulesPage } from './schedules-page.ts'
+import { QueuePages } from './queue-page.ts'
 import { RecentEvents } from './recent-events.ts'
-import { TreeReader, type Proofs } from './tree-reader.ts'
+import { TreeReader, type CountedOverview, type Proofs } from './tree-reader.ts'
 import { capitalized } from './words.ts'
 import { missingZnode, znodePage } from './znode-page.ts'
 
@@ -52,8 +53,8 @@ export interface DashboardOptions<Incoming = IncomingMessage | Request> {
     | ((request: Incoming) => boolean | undefined | PromiseLike<boolean | undefined>)
     | undefined
   /**
-   * Allows everybody who can open the pages to create, change and delete znodes, and to run and pause jobs. Default:
-   * false.
+   * Allows everybody who can open the pages to create, change and delete znodes, to run and pause jobs, and to
+   * operate queues. Default: false.
    */
   readonly writable?: boolean | undefined
   /**
@@ -139,6 +140,7 @@ class Pages {
   readonly #clock: Clock
   readonly #tree: TreeReader
   readonly #events: RecentEvents
+  readonly #queues: QueuePages
   #hosts: ReadonlyMap<string, number> = new Map()
   #isClosed = false
 
@@ -153,6 +155,7 @@ class Pages {
       proofs,
     )
     this.#events = new RecentEvents(peer, clock)
+    this.#queues = new QueuePages(clock, () => this.#tree.session())
     // Read an overview now, which starts watching the app members. That fails if the peer closes before it is ready.
     peer
       .ready()
@@ -219,7 +222,7 @@ class Pages {
     const status = await this.#status()
     // A closed peer has no current data about peers or locks, so show only past events.
     if (this.#isClosed) return eventSection(this.#events.with(status))
-    if (path === null && !query.has('job') && !query.has('plans'))
+    if (path === null && !['job', 'plans', 'queue'].some((page) => query.has(page)))
       return this.#overview(status, query, isPart)
     const reading = path === null ? this.#jobs(query) : this.#znode(path, query)
     if (!waitsForStorage(status)) return reading
@@ -227,10 +230,12 @@ class Pages {
     return (await Promise.race([reading, this.#after(outageWaitMs)])) ?? unread
   }
 
-  /** Renders the page of a job, or one of stored schedules. */
+  /** Renders the page of a job or a queue, or one of stored schedules. */
   async #jobs(query: URLSearchParams): Promise<Markup> {
     const [job, schedules, key] = [query.get('job'), query.get('plans') ?? '', query.get('key')]
+    const queue = query.get('queue')
     try {
+      if (queue !== null) return await this.#queue(queue, query)
       if (job !== null) return await jobPage(await this.#tree.session(), this.#jobQuery(job, query))
       if (key !== null) {
         return await schedulePage(await this.#tree.session(), key, this.#jobQuery(schedules, query))
@@ -239,6 +244,11 @@ class Pages {
     } catch (error) {
       return html`<p class="notice bad">${capitalized(messageOf(error))}.</p>`
     }
+  }
+
+  async #queue(path: string, query: URLSearchParams): Promise<Markup> {
+    if ((await this.#status()).ready) return this.#queues.render(this.#jobQuery(path, query))
+    return html`<p class="empty">The jobs of a queue are listed only while there is a leader.</p>`
   }
 
   #jobQuery(path: string, query: URLSearchParams): JobQuery {
@@ -275,7 +285,7 @@ class Pages {
   async #lists(status: Status, filter: string, waits: boolean): Promise<Lists> {
     // If the previous scan of the tree was slow, show its result first.
     const last = waits ? undefined : this.#tree.lastIfSlow(firstScreenMs)
-    let overview: Overview | undefined
+    let overview: CountedOverview | undefined
     let problem: string | undefined
     let keys: Markup[] = []
     try {
@@ -298,7 +308,7 @@ class Pages {
     return { overview: last?.overview, readMs, problem }
   }
 
-  #newOverview(waits: boolean): Promise<Overview | undefined> {
+  #newOverview(waits: boolean): Promise<CountedOverview | undefined> {
     const reading = this.#tree.overview()
     return waits ? reading : Promise.race([reading, this.#after(firstScreenMs)])
   }
@@ -314,6 +324,8 @@ class Pages {
       const session = await this.#tree.session()
       const ofMap = await mapPage(session, path, query, this.#clock.wallMs())
       if (ofMap !== undefined) return ofMap
+      const queue = await queuePathOf(session, path, { timeoutMs: 5_000 })
+      if (queue !== undefined) return await this.#queue(queue, query)
       return await znodePage(session, {
         path,
         parameters: query,
@@ -344,7 +356,9 @@ class Pages {
       const form = small === undefined ? await pageRequest.form() : new URLSearchParams(small)
       if (currentOutageOf(await this.#status()) !== undefined)
         return plain(503, `Nothing can be changed ${untilStorageIsBack}.`)
-      return plain(200, await change(this.#tree, form))
+      const next = await change(this.#tree, form)
+      this.#queues.forget()
+      return plain(200, next)
     } catch (error) {
       return plain(409, changeProblem(error))
     }

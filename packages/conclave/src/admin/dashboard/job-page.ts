@@ -73,15 +73,23 @@ export function buttons(
   job: { readonly znode: string; readonly key?: string },
   isPaused: boolean,
 ): Markup {
-  // Include the action in `data-own`: the page's script replaces a used form only when that attribute changes.
-  const button = (action: string, words: string): Markup =>
-    html`<form class="change" data-own="${action} ${job.znode}">
-      ${hidden({ action, ...job })} <button>${words}</button> <output></output>
-    </form>`
   return html`<div class="buttons">
-    ${button('runNow', 'Run now')}
-    ${isPaused ? button('resume', 'Resume') : button('pause', 'Pause')}
+    ${actionButton('Run now', 'runNow', job)}
+    ${isPaused ? actionButton('Resume', 'resume', job) : actionButton('Pause', 'pause', job)}
   </div>`
+}
+
+/** Returns a button that sends an action of changes.ts with these fields. */
+export function actionButton(
+  words: string,
+  action: string,
+  fields: Readonly<Record<string, string>>,
+): Markup {
+  // The page's script replaces a used form only when `data-own` changes, so that has all that the form sends.
+  const own = new URLSearchParams({ action, ...fields }).toString()
+  return html`<form class="change" data-own="${own}">
+    ${hidden({ action, ...fields })} <button>${words}</button> <output></output>
+  </form>`
 }
 
 function tookMs(

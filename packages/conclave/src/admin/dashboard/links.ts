@@ -25,6 +25,11 @@ export function schedulesHref(path: string, more: Readonly<Record<string, string
   return `?${new URLSearchParams({ plans: path, ...more }).toString()}`
 }
 
+/** Returns the address of a queue's page. */
+export function queueHref(path: string, more: Readonly<Record<string, string>> = {}): string {
+  return `?${new URLSearchParams({ queue: path, ...more }).toString()}`
+}
+
 /** Returns the last name of a path as the application has given it: `invoice/7`, not `invoice%2F7`. */
 export function shownName(path: string): string {
   const segment = path.slice(path.lastIndexOf('/') + 1)

@@ -1,7 +1,8 @@
-/** The dashboard's start page: the peers, locks, jobs, partitions, stores, members and recent events. */
+/** The dashboard's start page: the peers, locks, jobs, queues, partitions, stores, members and recent events. */
 import {
   decodeName,
   jobCondition,
+  queueCondition,
   troubledFirst,
   type Member,
   type Overview,
@@ -12,11 +13,13 @@ import type { OtherEnsemble, Status } from '../../peer/api/peer.ts'
 import { voterFindingsOf } from '../../peer/monitoring/voter-findings.ts'
 import { explainedReason } from '../../peer/monitoring/explained-reason.ts'
 import { searchedIn } from './search-text.ts'
-import { jobHref, schedulesHref } from './links.ts'
+import { jobHref, queueHref, schedulesHref } from './links.ts'
 import { jobRows, lockRows } from './overview-rows.ts'
 import { paged } from './paging.ts'
 import { peerCards, type Processes } from './peer-cards.ts'
 import { cell, exact, html, moment, named, visible, type Content, type Markup } from './markup.ts'
+import { conditionBadge, queueRows } from './queue-rows.ts'
+import type { CountedOverview } from './tree-reader.ts'
 import { schedulesRows } from './schedules-page.ts'
 import type { RecentEvent } from './recent-events.ts'
 import { waitsForStorage } from '../../peer/monitoring/storage-wait.ts'
@@ -28,7 +31,7 @@ import { capitalized, counted, duration, listed, peers } from './words.ts'
 export interface OverviewFacts {
   readonly status: Status
   /** `undefined` while the tree is still being read, or if the read has failed. `problem` then has the error. */
-  readonly overview: Overview | undefined
+  readonly overview: CountedOverview | undefined
   /** Set if `overview` is a cached result, because a new one is slow or waits for the shared storage: when it was read, in ms since 1970. */
   readonly readMs: number | undefined
   readonly problem: string | undefined
@@ -47,12 +50,13 @@ const maxRows = 25
 /** Only the latest membership changes are shown, so that they do not push the locks and jobs down the page. */
 const maxChanges = 5
 const maxUnreadable = 5
-const maxTroubledJobs = 5
+const maxTroubled = 5
 /** For each list: its title, its query parameter, and its text when empty. */
 const lists = {
   locks: ['Leaders and locks', 'locks', 'No process has a lock or leads.'],
   jobs: ['Jobs', 'jobs', 'No job yet. Jobs of schedule() and once() appear here.'],
   schedules: ['Stored schedules', 'schedules', ''],
+  queues: ['Queues', 'queues', ''],
   partitions: ['Partitions', 'partitions', ''],
   stores: ['Topics, maps and limiters', 'stores', ''],
   members: ['Members', 'members', 'No process has called join() yet.'],
@@ -63,7 +67,8 @@ export function overviewPage(facts: OverviewFacts): Markup {
   const { overview, problem, events } = facts
   const filter = facts.query.get('find') ?? ''
   return html`
-    ${overview && jobsNotice(overview, facts.readMs ?? facts.nowMs)} ${restartNotice(facts)}
+    ${overview && jobsNotice(overview, facts.readMs ?? facts.nowMs)}
+    ${overview && queuesNotice(overview)} ${restartNotice(facts)}
     ${peerCards(facts.status, processesOf(facts))} ${filter === '' && changeSection(facts.status)}
     ${problem !== undefined && html`<p class="notice bad">The tree cannot be read: ${problem}</p>`}
     ${overview && ageNotice(facts)} ${overview && treeSections(overview, facts)}
@@ -104,16 +109,31 @@ function jobsNotice({ jobs, schedules }: Overview, nowMs: number): Content {
     ),
     ...schedules,
   ].filter((one) => !['ok', 'paused'].includes(jobCondition(one, nowMs)))
-  if (troubled.length === 0) return undefined
-  const links = troubled.slice(0, maxTroubledJobs).map((one, at) => {
+  const links = troubled.map((one) => {
     const href = 'planCount' in one ? schedulesHref(one.path) : jobHref(one.path)
-    const [name, condition] = [named(one.name), jobCondition(one, nowMs)]
-    return html`${at > 0 && ', '}<a href="${href}">${name}</a> (${condition})`
+    return html`<a href="${href}">${named(one.name)}</a> (${jobCondition(one, nowMs)})`
   })
-  const restCount = troubled.length - links.length
+  return attentionNotice('job', links)
+}
+
+/** Names the queues that have a backlog without a worker, are full, or have failed jobs. */
+function queuesNotice({ queues, queueProblem }: CountedOverview): Content {
+  if (queueProblem !== undefined)
+    return html`<p class="notice bad">The queues cannot be read: ${queueProblem}</p>`
+  const troubled = queues.filter((one) => !['ok', 'paused'].includes(queueCondition(one)))
+  const links = troubled.map(
+    (one) => html`<a href="${queueHref(one.path)}">${named(one.name)}</a> ${conditionBadge(one)}`,
+  )
+  return attentionNotice('queue', links)
+}
+
+function attentionNotice(noun: string, links: readonly Markup[]): Content {
+  if (links.length === 0) return undefined
+  const shown = links.slice(0, maxTroubled).map((link, at) => [at > 0 && ', ', link])
+  const restCount = links.length - shown.length
   return html`<p class="notice bad">
-    ${counted(troubled.length, 'job needs', 'jobs need')} attention:
-    ${links}${restCount > 0 && ` and ${restCount} more`}.
+    ${counted(links.length, `${noun} needs`, `${noun}s need`)} attention:
+    ${shown}${restCount > 0 && ` and ${restCount} more`}.
   </p>`
 }
 
@@ -144,7 +164,7 @@ function changeSection({ changes }: Status): Content {
 }
 
 function treeSections(
-  overview: Overview,
+  overview: CountedOverview,
   { status, query, keys = [], readMs, hosts, ...facts }: OverviewFacts,
 ): Markup {
   // A job is not overdue because the overview is old.
@@ -167,6 +187,7 @@ function treeSections(
     ({ path, name, members }) =>
       !buckets.has(path) && isShown(path, name, ...members.map((one) => one.name)),
   )
+  const queues = overview.queues.filter(({ path, name }) => isShown(path, name))
   const stores = overview.stores
     .filter(({ path, name }) => isShown(path, name))
     .toSorted((a, b) => b.bytes - a.bytes)
@@ -193,6 +214,7 @@ function treeSections(
     ${list(lists.locks, byUrgency(locks), (shown) => lockRows(shown, nowMs))}
     ${list(lists.jobs, troubledFirst(jobs, nowMs), (shown) => jobRows(shown, nowMs))}
     ${schedules.length > 0 && list(lists.schedules, schedules, (shown) => schedulesRows(shown, nowMs))}
+    ${queues.length > 0 && list(lists.queues, queues, queueRows)}
     ${partitions.length > 0 && list(lists.partitions, unservedFirst(partitions), (shown) => shown.map(partitionRow))}
     ${stores.length > 0 && list(lists.stores, stores, storeRows)}
     ${list(lists.members, members, (shown) => groupTables(shown, hosts))}

@@ -2,9 +2,7 @@
 import type { StoreState } from '@conclave/recipes'
 import { znodeLink } from './links.ts'
 import { cell, html, type Markup } from './markup.ts'
-import { counted } from './words.ts'
-
-const units = ['KiB', 'MiB', 'GiB']
+import { counted, size } from './words.ts'
 
 /** Returns the table. */
 export function storeRows(stores: readonly StoreState[]): Markup {
@@ -32,11 +30,4 @@ export function storeRows(stores: readonly StoreState[]): Markup {
 /** Expired keys are counted until they are swept, and only reading all keys would tell how many they are. */
 function keys(count: number, expiringCount: number): string {
   return `${expiringCount > 0 ? 'up to ' : ''}${counted(count, 'key')}`
-}
-
-function size(bytes: number): string {
-  const at = units.findLastIndex((_, index) => bytes >= 1024 ** (index + 1))
-  const unit = units[at]
-  if (unit === undefined) return counted(bytes, 'byte')
-  return `${(bytes / 1024 ** (at + 1)).toFixed(1)} ${unit}`
 }

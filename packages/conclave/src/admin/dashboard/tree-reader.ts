@@ -4,7 +4,15 @@
  * last zxid, so it gets a normal session, and its overview expires by age.
  */
 import type { Session } from '@conclave/core'
-import { Group, overview, type MemberChange, type Overview } from '@conclave/recipes'
+import { messageOf } from '@conclave/core/internal'
+import {
+  countQueues,
+  Group,
+  overview,
+  type MemberChange,
+  type Overview,
+  type QueueState,
+} from '@conclave/recipes'
 import type { Clock } from '@conclave/runtime'
 import type { Peer } from '../../peer/api/peer.ts'
 import type { SharedPeer } from '../../peer/api/shared-peer.ts'
@@ -13,6 +21,7 @@ import type { ConnectOptions } from '../../session/remote/connect-options.ts'
 
 const freshMs = 1_000
 const timeoutMs = 5_000
+const countTimeoutMs = 30_000
 const refreshDelayMs = 500
 /** The number of groups whose members are followed. */
 const maxFollowed = 20
@@ -23,9 +32,16 @@ export type FollowGroup = (path: string, changes: AsyncIterable<MemberChange>) =
 /** The credentials with which the dashboard's sessions authenticate. */
 export type Proofs = NonNullable<ConnectOptions['auth']>
 
+/** An overview with the counts of its queues, those in trouble first. */
+export interface CountedOverview extends Overview {
+  readonly queues: readonly QueueState[]
+  /** Why they could not be counted. That must not hide the locks and jobs. */
+  readonly queueProblem?: string
+}
+
 /** An overview, and when it was read. */
 export interface LastOverview {
-  readonly overview: Overview
+  readonly overview: CountedOverview
   readonly wallMs: number
 }
 
@@ -33,7 +49,7 @@ export class TreeReader {
   readonly #peer: Peer | SharedPeer
   readonly #clock: Clock
   #session: Promise<Session> | undefined
-  #reading: Promise<Overview> | undefined
+  #reading: Promise<CountedOverview> | undefined
   #last: LastOverview | undefined
   #isReading = false
   /** True if the reading in flight has waited for the shared storage, so that its duration says nothing about the tree. */
@@ -95,7 +111,7 @@ export class TreeReader {
    * Returns the overview of locks, jobs and other recipes, cached for a second. A large tree is cached for longer, so
    * that reading takes at most a tenth of the time: a read of 500 ms is cached for 4.5 s.
    */
-  overview(): Promise<Overview> {
+  overview(): Promise<CountedOverview> {
     if (this.#reading !== undefined && (this.#isReading || this.#isFresh())) return this.#reading
     this.#isReading = true
     this.#isDelayed = false
@@ -143,11 +159,16 @@ export class TreeReader {
     return isUnchanged || ageMs < Math.max(freshMs, 9 * this.#tookMs)
   }
 
-  async #read(): Promise<Overview> {
+  async #read(): Promise<CountedOverview> {
     const session = await this.session()
     const found = await overview(session, { timeoutMs })
     for (const { path, folder } of found.groups) this.#followGroup(session, path, folder)
-    return found
+    const paths = found.queues.map(({ path }) => path)
+    const call = { timeoutMs: countTimeoutMs }
+    return countQueues(session, paths, this.#clock.wallMs(), call).then(
+      (queues) => ({ ...found, queues }),
+      (error: unknown) => ({ ...found, queues: [], queueProblem: messageOf(error) }),
+    )
   }
 
   #followGroup(session: Session, path: string, folder: string): void {

@@ -10,6 +10,11 @@ export function numberWord(count: number): string {
   return numbers[count] ?? String(count)
 }
 
+/** Returns `12,345`. */
+export function number(count: number): string {
+  return digits.format(count)
+}
+
 /** Returns `1 lock`, `2 locks`. */
 export function counted(count: number, noun: string, plural = `${noun}s`): string {
   return `${digits.format(count)} ${count === 1 ? noun : plural}`
@@ -46,6 +51,16 @@ export function interval(ms: number): string {
     ([one]) => ms % one === 0 && (one < 86_400_000 || ms > one),
   ) ?? [1, 'ms']
   return `${digits.format(ms / unitMs)} ${unit}`
+}
+
+const units = ['KiB', 'MiB', 'GiB']
+
+/** Returns `12 bytes` or `1.5 MiB`. */
+export function size(bytes: number): string {
+  const at = units.findLastIndex((_, index) => bytes >= 1024 ** (index + 1))
+  const unit = units[at]
+  if (unit === undefined) return counted(bytes, 'byte')
+  return `${(bytes / 1024 ** (at + 1)).toFixed(1)} ${unit}`
 }
 
 /** Returns the text with a capital letter in front. */

@@ -1,0 +1,210 @@
+/** `conclave queues`: counts and lists the jobs of work queues, retries and removes them, and pauses a queue. */
+import type { ListedJob, Overview, QueueControl, QueueState } from 'conclave/recipes'
+import { suggestion, UsageError } from '../../configuration/usage.ts'
+import { wallMs } from '../../frame/clock.ts'
+import { defineCommand, type Invocation } from '../../frame/command.ts'
+import { exitCodes } from '../../frame/exit-codes.ts'
+import { whileResponsive } from '../../frame/silence.ts'
+import {
+  jsonLine,
+  onOneLine,
+  printable,
+  shellWord,
+  tableOf,
+  timeText,
+} from '../../text/printable.ts'
+import { withAclOf } from '../owners/app-path.ts'
+import { pathFrom } from '../znodes/walk-flags.ts'
+import { errorText } from './job-tables.ts'
+import { findItem, incompleteScanSuffix, readOverview } from './read-overview.ts'
+
+const states = ['waiting', 'delayed', 'running', 'failed', 'done'] as const
+const queueFlags = {
+  state: { value: 'STATE', about: `with list: only the jobs that are ${states.join(', ')}` },
+} as const
+
+type QueuesInvocation = Invocation<typeof queueFlags>
+type Run = (invocation: QueuesInvocation, path: string) => Promise<number | undefined>
+
+const verbs = new Map<string, readonly [form: string, run: Run]>([
+  ['list', ['list QUEUE', listJobs]],
+  ['get', ['get QUEUE ID', get]],
+  ['retry', ['retry QUEUE ID', changeJob('retry', 'retried', 'failed or delayed job')]],
+  ['remove', ['remove QUEUE ID', changeJob('remove', 'removed', 'job')]],
+  ['pause', ['pause QUEUE', changeQueue('pause', 'paused')]],
+  ['resume', ['resume QUEUE', changeQueue('resume', 'resumed')]],
+])
+const queueKind = { what: 'queue', command: 'queues', listOf: (found: Overview) => found.queues }
+const jobsPerPage = 1_000
+
+export const queues = defineCommand({
+  name: 'queues',
+  about: 'Lists work queues or their jobs, retries or removes a job, or pauses a queue',
+  form: '[list|get|retry|remove|pause|resume] [QUEUE] [ID]',
+  flags: queueFlags,
+  details: `Without a verb, it counts the jobs of the queues below a path, those in trouble first. QUEUE is the path of a queue, or
+its name if no other queue has it. list shows jobs with their errors; only get shows a job's data.
+retry gives a failed job all its attempts again, or makes a delayed one due. remove also aborts a job that is running.
+The exit code of get, retry and remove is 1 if there is no such job.`,
+  examples: [
+    'queues',
+    'queues list mails --state failed',
+    'queues get mails order-7',
+    'queues retry mails order-7',
+    'queues pause /shop/queues/mails',
+    `queues --json | jq -r 'select(.condition != "ok") | .path'`,
+  ],
+  isWriting: true,
+  async run(invocation) {
+    const { values, flags } = invocation
+    const [first = '/', given = ''] = values
+    const [form, run] = first.startsWith('/') ? ['/PATH'] : (verbs.get(first) ?? [])
+    if (form === undefined) {
+      const known = [...verbs.keys()]
+      throw new UsageError(
+        `write queues /PATH, or queues ${known.join('|')} QUEUE${suggestion(first, known)}`,
+      )
+    }
+    if (values.length > 0 && values.length !== form.split(' ').length)
+      throw new UsageError(`write queues ${form}`)
+    if (flags.state !== undefined && first !== 'list')
+      throw new UsageError('--state goes only with queues list QUEUE')
+    if (run === undefined) return listQueues(invocation, pathFrom(first))
+    return run(invocation, (await findItem(invocation, given, queueKind)).path)
+  },
+})
+
+async function listQueues(invocation: QueuesInvocation, path: string): Promise<undefined> {
+  const { ensemble, limits, screen, isJson } = invocation
+  const { countQueues, queueCondition } = await import('conclave/internal')
+  const found = await readOverview(invocation, path)
+  const reader = await ensemble.reader()
+  const paths = found.queues.map((one) => one.path)
+  const counted = await whileResponsive(reader, limits, (signal) =>
+    countQueues(reader, paths, wallMs(), { signal }),
+  )
+  const all = counted.map((queue) => ({ ...queue, condition: queueCondition(queue) }))
+  const heading = [
+    'QUEUE',
+    'CONDITION',
+    'WAITING',
+    'OLDEST',
+    'DELAYED',
+    'RUNNING',
+    'FAILED',
+    'WORKERS',
+    'USED',
+  ]
+  if (isJson) await screen.write(all.map(jsonLine).join(''))
+  else if (all.length === 0) screen.note(`no queues${incompleteScanSuffix(found)}`)
+  else await screen.write(tableOf(all.map(rowOfQueue), heading))
+}
+
+function rowOfQueue(queue: QueueState & { readonly condition: string }): readonly string[] {
+  const { path, condition, waiting, oldestWaitingMs, delayed, running, failed, workers } = queue
+  const oldest = oldestWaitingMs === undefined ? '-' : `${(oldestWaitingMs / 1_000).toFixed(0)} s`
+  const used = `${((100 * queue.bytes) / queue.maxBytes).toFixed(0)} %`
+  return [path, condition, waiting, oldest, delayed, running, failed, workers, used].map(String)
+}
+
+async function listJobs(invocation: QueuesInvocation, path: string): Promise<undefined> {
+  const { flags, limits, screen, isJson } = invocation
+  const state = states.find((one) => one === flags.state)
+  if (state !== flags.state)
+    throw new UsageError(
+      onOneLine(`--state is ${String(flags.state)}: write one of ${states.join(', ')}`),
+    )
+  const queue = await controlOf(invocation, path, 'read')
+  let after: string | undefined
+  do {
+    const { jobs, next } = await queue.list({ ...limits, state, after, limit: jobsPerPage })
+    const heading =
+      after === undefined ? ['ID', 'STATE', 'ATTEMPTS', 'ADDED', 'DUE', 'KEY', 'ERROR'] : undefined
+    if (isJson) await screen.write(jobs.map(lineOfJob).join(''))
+    else if (jobs.length > 0) await screen.write(tableOf(jobs.map(rowOfJob), heading))
+    else if (after === undefined) screen.note(state === undefined ? 'no jobs' : `no ${state} jobs`)
+    after = next
+  } while (after !== undefined)
+}
+
+function lineOfJob(job: ListedJob): string {
+  return jsonLine({ ...job, progress: printable(job.progress) })
+}
+
+function rowOfJob({
+  id,
+  state,
+  attempts,
+  addedAt,
+  dueAt,
+  key,
+  error,
+}: ListedJob): readonly string[] {
+  const [added, due] = [timeText(addedAt.getTime()), timeText(dueAt?.getTime())]
+  return [id, state, String(attempts), added, due, key ?? '-', errorText(error)]
+}
+
+async function get(invocation: QueuesInvocation, path: string): Promise<number | undefined> {
+  const {
+    values: [, , id = ''],
+    limits,
+    screen,
+  } = invocation
+  const job = await (await controlOf(invocation, path, 'read')).get(id, limits)
+  if (job === undefined) return refuseMissing(invocation, 'job')
+  await screen.write(
+    lineOfJob({ ...job, ...{ data: printable(job.data), result: printable(job.result) } }),
+  )
+  return undefined
+}
+
+function changeJob(method: 'retry' | 'remove', result: string, what: string): Run {
+  return async (invocation, path) => {
+    const {
+      values: [, , id = ''],
+      limits,
+      screen,
+      isJson,
+    } = invocation
+    const queue = await controlOf(invocation, path, 'write')
+    if (!(await queue[method](id, limits))) return refuseMissing(invocation, what)
+    await screen.write(isJson ? jsonLine({ path, id, result }) : `${result} ${onOneLine(id)}\n`)
+    return undefined
+  }
+}
+
+function changeQueue(method: 'pause' | 'resume', result: string): Run {
+  return async (invocation, path) => {
+    const { limits, screen, isJson } = invocation
+    await (await controlOf(invocation, path, 'write'))[method](limits)
+    await screen.write(isJson ? jsonLine({ path, result }) : `${result} ${onOneLine(path)}\n`)
+    return undefined
+  }
+}
+
+/** The znodes that a write creates get the ACL of the queue. */
+async function controlOf(
+  { ensemble, limits }: QueuesInvocation,
+  path: string,
+  access: 'read' | 'write',
+): Promise<QueueControl> {
+  const session = await ensemble.session()
+  const { openQueue } = await import('conclave/internal')
+  return openQueue(
+    access === 'write' ? await withAclOf(session, path, limits) : session,
+    path,
+    limits,
+  )
+}
+
+function refuseMissing(
+  { screen, values: [, queue = '', id] }: QueuesInvocation,
+  what: string,
+): number {
+  screen.note(
+    onOneLine(
+      `conclave: there is no ${what} ${String(id)}; conclave queues list ${shellWord(queue)} lists the jobs`,
+    ),
+  )
+  return exitCodes.refused
+}

@@ -1,0 +1,131 @@
+/** `queues`, on the queues of a service. */
+import { join, type App, type Queue } from 'conclave/recipes'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { run } from './captured-screen.ts'
+import { sharedPeer } from './shared-peer.ts'
+
+const shared = sharedPeer()
+const secret = 'the-reset-token'
+
+function queues(...args: string[]): ReturnType<typeof run> {
+  return run(['queues', ...args, '--to', shared().to])
+}
+
+async function service(path: string): Promise<App> {
+  const { to } = shared()
+  const app = await join(to.includes('://') ? to : `zk://${to}`, path, { onError: () => undefined })
+  onTestFinished(() => app.close())
+  return app
+}
+
+/** Adds a job that has failed with this message, and leaves the queue without a worker. */
+async function addFailed(queue: Queue, id: string, message: string): Promise<void> {
+  await queue.add({ secret }, { id })
+  const worker = queue.work(({ fatal }) => Promise.reject(fatal(new Error(message))))
+  await vi.waitFor(async () => expect((await queue.get(id))?.state).toBe('failed'), 60_000)
+  await worker.stop()
+}
+
+test('queues counts the jobs, and lists a queue in trouble first', async () => {
+  const app = await service('/counted')
+  expect((await queues('/counted')).notes).toContain('no queues')
+  await app.queue('a-calm').add(1, { delayMs: 3_600_000 })
+  const mails = app.queue('mails')
+  await addFailed(mails, 'first', 'no such mailbox')
+  await mails.addAll([{ data: 1 }, { data: 2 }])
+
+  expect(
+    (await queues('/counted')).out.split('\n').map((line) => line.trim().split(/ {2,}/)),
+  ).toEqual([
+    ['QUEUE', 'CONDITION', 'WAITING', 'OLDEST', 'DELAYED', 'RUNNING', 'FAILED', 'WORKERS', 'USED'],
+    [
+      '/counted/queues/mails',
+      'failed',
+      '2',
+      expect.stringMatching(/^\d+ s$/),
+      '0',
+      '0',
+      '1',
+      '0',
+      '0 %',
+    ],
+    ['/counted/queues/a-calm', 'ok', '0', '-', '1', '0', '0', '0', '0 %'],
+    [''],
+  ])
+  expect(JSON.parse((await queues('/counted/queues/mails', '--json')).out)).toMatchObject({
+    ...{ name: 'mails', group: '/counted', condition: 'failed' },
+    ...{ waiting: 2, failed: 1, isPaused: false, maxBytes: 64 * 2 ** 20 },
+  })
+})
+
+test('list shows errors as plain text on one line, and only get shows data', async () => {
+  const queue = (await service('/listed')).queue('resets')
+  await addFailed(queue, 'user\u001b[2J7', 'line one\nline \u001b[31mtwo')
+  await queue.add({ secret }, { id: 'next' })
+
+  const failed = await queues('list', 'resets', '--state', 'failed')
+  expect(failed.out.trimEnd().split('\n')).toHaveLength(2)
+  expect(failed.out).toMatch(/failed +1 .*line one.*two/)
+  expect(failed.out).not.toContain('\u001b')
+  for (const format of [[], ['--json']]) {
+    const { out } = await queues('list', 'resets', ...format)
+    expect(out).toContain('next')
+    expect(out).not.toContain(secret)
+  }
+  expect(JSON.parse((await queues('get', 'resets', 'next')).out)).toMatchObject({
+    state: 'waiting',
+    data: { secret },
+  })
+})
+
+test('list has each job once, across its pages', async () => {
+  const queue = (await service('/paged')).queue('many')
+  const added = await queue.addAll(Array.from({ length: 2_100 }, (_, data) => ({ data })))
+
+  const lines = (await queues('list', 'many', '--json')).out.trimEnd().split('\n')
+
+  const ids = lines.map((line) => (JSON.parse(line) as { id: string }).id)
+  expect(ids.sort()).toEqual(added.map(({ id }) => id).sort())
+})
+
+test('an operator retries and removes jobs, and pauses and resumes their queue', async () => {
+  const queue = (await service('/operated')).queue('orders', { maxBytes: 1_000_000 })
+  await addFailed(queue, 'again', 'out of stock')
+  await addFailed(queue, 'never', 'out of stock')
+
+  expect((await queues('pause', 'orders')).out).toBe('paused /operated/queues/orders\n')
+  expect((await queues('retry', 'orders', 'again')).out).toBe('retried again\n')
+  expect((await queues('remove', 'orders', 'never')).out).toBe('removed never\n')
+  expect(await queue.counts()).toMatchObject({
+    isPaused: true,
+    waiting: 1,
+    failed: 0,
+    maxBytes: 1_000_000,
+  })
+  const ran: string[] = []
+  queue.work(({ id }) => void ran.push(id))
+  expect((await queues('resume', 'orders')).out).toBe('resumed /operated/queues/orders\n')
+
+  await vi.waitFor(() => expect(ran).toEqual(['again']), 60_000)
+})
+
+test('a mistake is refused with the right words', async () => {
+  await (await service('/mistaken')).queue('parcels').add(1, { id: 'waits' })
+  const refusals = [
+    [['retry', 'parcels', 'waits'], 1, 'there is no failed or delayed job waits'],
+    [['remove', 'parcels', 'gone'], 1, 'there is no job gone'],
+    [['get', 'parcels', 'gone'], 1, 'there is no job gone'],
+    [['retry', 'parcels'], 2, 'write queues retry QUEUE ID'],
+    [['pause', 'parcel'], 2, 'there is no queue parcel'],
+    [['puase', 'parcels'], 2, 'write queues /PATH, or'],
+    [['list', 'parcels', '--state', 'dead'], 2, '--state is dead: write one of waiting'],
+    [['remove', 'parcels', 'waits', '--state', 'failed'], 2, '--state goes only with queues list'],
+  ] as const
+
+  for (const [args, code, words] of refusals) {
+    expect(await queues(...args)).toMatchObject({
+      code,
+      notes: expect.stringContaining(words) as string,
+    })
+  }
+})
