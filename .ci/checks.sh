@@ -93,12 +93,13 @@ check_leases() {
   suite 600 cache --short
 }
 
-# Stop signals, also beside a listener, and rollouts of a web service without options. Needs root.
+# Stop signals, also beside a listener, and rollouts of a web service without options and of a queue's workers. Needs root.
 check_shutdown() {
-  tools util-linux:unshare "$postgres"
+  tools "$postgres" "${namespaces[@]}"
   suite 600 stopping --short interrupt slow
   suite 600 rollouts --short without-options
   suite 600 programs --short close
+  suite 600 queue --short rollout
 }
 
 # A store of rate limits through a rollout and a lost quorum, and replicas on small disks. Needs root.

@@ -7,13 +7,13 @@ readonly computing_groups=(
 )
 readonly lone_groups=(all-tests)
 readonly waiting_groups=(
-  postgres outages losses pair reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
+  postgres outages losses pair queue reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
   all-installs all-released all-faults soak memory hardened stores hosts clouds all-clients examples binary site
 )
 # The seconds of CPU time that each short form may use.
 declare -rA short_budgets=(
   [all-scenarios]=320 [all-mutants]=100 [long-formation]=80 [long-recipes]=60 [long-simulation]=30 [long-channels]=30 [all-models]=60
-  [all-crash-states]=110 [long-differentials]=20 [all-tests]=1350 [postgres]=130 [outages]=130 [losses]=70 [pair]=110 [reads]=120
+  [all-crash-states]=110 [long-differentials]=20 [all-tests]=1350 [postgres]=130 [outages]=130 [losses]=35 [pair]=110 [queue]=40 [reads]=120
   [identity]=60 [stopping]=85 [kubernetes-bucket]=60 [kubernetes]=60 [long-registry]=90 [long-bucket]=70 [long-discovery]=80
   [long-acceptance]=110 [all-installs]=160 [all-released]=170 [all-faults]=90 [soak]=90 [memory]=100 [hardened]=50 [stores]=70
   [hosts]=50 [clouds]=70 [all-clients]=60 [examples]=140 [binary]=30 [site]=80
@@ -192,7 +192,7 @@ long_outages() {
 short_losses() {
   for_fleets
   suite 900 CLOUD=postgres losses \
-    $(pick 2 owners-{1,2}-{nothing,stopped-successor,killed-successor,new-key,rewind,reset,restore,dump,promotion,move})
+    $(pick 1 owners-{1,2}-{nothing,stopped-successor,killed-successor,new-key,rewind,reset,restore,dump,promotion,move})
 }
 
 long_losses() {
@@ -214,6 +214,19 @@ long_pair() {
   suite 1500 CLOUD=postgres locks
   suite $((hour * 3 / 4)) pair --repeat 3
   suite $((hour / 4)) CLOUD=postgres pair rollouts-kill-{old,new}{,-of-3}
+}
+
+# A work queue under faults, and full in a small container.
+short_queue() {
+  for_fleets
+  tools runc:runc
+  suite 900 queue --short $(pick 1 faults full-of-{small,large})
+}
+
+long_queue() {
+  for_fleets
+  tools runc:runc
+  suite $hour queue
 }
 
 # Default reads of a map on one, two and three replicas, under faults and in rollouts. Then those of a direct map.

@@ -12,6 +12,7 @@ await runNamed('acceptance', {
   ],
   losses: ['test/system/acceptance/losses/run.ts', 'the loss of all replicas of a service'],
   locks: ['test/system/acceptance/locks/run.ts', 'the lock table under faults, and its switch'],
+  queue: ['test/system/acceptance/queue/run.ts', 'a work queue under faults, and at its limit'],
   pair: ['test/system/acceptance/pair/run.ts', 'two replicas under faults and in upgrades'],
   reads: ['test/system/acceptance/reads/run.ts', 'default reads of a map under faults'],
   cache: ['test/system/acceptance/direct-maps/run.ts', 'a direct map under faults and rollouts'],

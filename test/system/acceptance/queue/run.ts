@@ -1,0 +1,30 @@
+/**
+ * `npm run acceptance -- queue [--short] [names]`: a work queue with default options on PostgreSQL, under faults and at its
+ * limit. Needs a build, root, iproute2 and `runc`.
+ */
+import { Fleet } from '../registry/fleet.ts'
+import type { StepsOf } from '../registry/program.ts'
+import { isolate } from '../registry/subnet.ts'
+import { Runner, type ProgramOf } from '../runner.ts'
+import { inRollout, underFaults, type Extent } from './faults.ts'
+import { filledWith } from './full.ts'
+
+function onPostgres(steps: StepsOf<Extent>): ProgramOf<Extent> {
+  return (extent, say) => Fleet.run('ipv4', (fleet) => steps(fleet, say, extent), 'postgres')
+}
+
+isolate()
+const all = {
+  rollout: onPostgres(inRollout),
+  faults: onPostgres(underFaults),
+  'full-of-small': onPostgres(filledWith(200)),
+  'full-of-large': onPostgres(filledWith(50_000)),
+}
+const runner = new Runner<Extent>(
+  all,
+  { jobCount: 100_000, roundCount: 2 },
+  { jobCount: 8_000, roundCount: 1 },
+)
+// One at a time, because the containers share a network, and so the default port.
+await runner.run(runner.named.length > 0 ? runner.named : Object.keys(all))
+runner.finish()
