@@ -1,6 +1,6 @@
 /**
  * `queue`: members add jobs with ids, keys, delays and priorities, work on them, remove some, pause the queue, and leave
- * and join again. queue-model.ts judges each attempt. The seed chooses the queue's limits.
+ * or die, and join again. queue-model.ts judges each attempt. The seed chooses the queue's limits.
  *
  * Liveness: after the faults the queue drains. Each stored job is then done or failed, and clearing those frees all bytes.
  */
@@ -32,6 +32,8 @@ interface World {
 interface Joined {
   readonly app: App
   readonly queue: Queue<number, number>
+  /** Ends the app as a crash does: it gets no further session, and its jobs never return. */
+  readonly kill: () => Promise<void>
 }
 
 export const recipe: Recipe = (run) => {
@@ -48,14 +50,14 @@ export const recipe: Recipe = (run) => {
         await clock.sleep(random.integer(1, 3_000))
         await add(world, member, joined.queue)
         if (random.chance(0.1)) await operate(world, member, joined.queue)
-        if (random.chance(0.95)) continue
+        if (random.chance(0.93)) continue
         // The model cannot tell whether a job that returns in the instant of a close has seen the abort.
         await clock.sleep(random.integer(0, 50) + 0.5)
-        run.note(`member ${id} leaves`)
+        const isKilled = random.chance(0.4)
+        run.note(`member ${id} ${isKilled ? 'dies' : 'leaves'}`)
         world.model.onWorkerLost()
-        await joined.app
-          .close({ timeoutMs: 60_000, graceMs: random.pick([0, 3_000]) })
-          .catch(ignore)
+        const limits = { timeoutMs: 60_000, graceMs: random.pick([0, 3_000]) }
+        await (isKilled ? joined.kill() : joined.app.close(limits)).catch(ignore)
         joined = await joinAs(world, member)
       }
       addingCount -= 1
@@ -86,8 +88,10 @@ async function joinAs(world: World, member: Member): Promise<Joined> {
   const { run, rules, model } = world
   const { id, clock, entropy } = member
   let session: Session
+  let isDead = false
   const connect = async (): Promise<Session> => {
     session = await member.connect()
+    if (isDead) await session.close().finally(never)
     session.on('state', () => model.onWorkerLost())
     return session
   }
@@ -99,6 +103,7 @@ async function joinAs(world: World, member: Member): Promise<Joined> {
     run.note(`member ${id} starts job ${job.data}, attempt ${job.attempt}, token ${job.token}`)
     model.onStarted(attempt)
     const ending = await act(member, job).catch((): Ending => 'stopped')
+    if (isDead) await never()
     model.onEnded(attempt, ending)
     run.note(`member ${id} ends job ${job.data}: ${attempt.ending}`)
     job.signal.throwIfAborted()
@@ -107,7 +112,11 @@ async function joinAs(world: World, member: Member): Promise<Joined> {
     throw ending === 'fatal' ? job.fatal('it is hopeless') : new Error('it has failed')
   }
   queue.work(perform, { concurrency, retry: { attempts, backoffMs: 100, maxBackoffMs: 400 } })
-  return { app, queue }
+  const kill = (): Promise<void> => {
+    isDead = true
+    return session.close({ timeoutMs: 20_000 })
+  }
+  return { app, queue, kill }
 }
 
 /** Most jobs take no time, so that workers claim ahead. A few outlast a session that is cut off. */
@@ -249,6 +258,10 @@ async function checkEnds({ run, model }: World, queue: Joined['queue']): Promise
   await queue.clear({ state: 'done' })
   const { bytes } = await queue.counts()
   run.require(bytes === 0, `an empty queue has 0 bytes, not ${bytes}`)
+}
+
+function never(): Promise<never> {
+  return new Promise(ignore)
 }
 
 function ignore(): undefined {
