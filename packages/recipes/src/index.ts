@@ -120,7 +120,6 @@ export { SaveWait } from './support/calls/save-wait.ts'
 export { warnOfError } from './support/application-callbacks.ts'
 export type { Queue } from './app/queues.ts'
 export { openQueue } from './queue/calls/open-queue.ts'
-export { countJobs, findQueues } from './queue/reading/inspection.ts'
 export type {
   AddAllError,
   AddedJob,

@@ -37,6 +37,37 @@ export function wireSuite(name: string, servers: () => JoinSource | Promise<Join
       expect(owned[1]?.size).toBe(0)
     })
 
+    test('a queue keeps the order of keys, moves large data, and continues in a new session', async () => {
+      const address = await servers()
+      const apps = await Promise.all([
+        join(address, '/queueing', { id: 'a' }),
+        join(address, '/queueing', { id: 'b' }),
+      ])
+      const seen: number[][] = [[], [], []]
+      const queue = apps[0].queue<number | string, number>('mails')
+      const numbers = Array.from({ length: 90 }, (_, at) => at)
+      await queue.addAll(numbers.map((data) => ({ data, id: `${data}`, key: `${data % 3}` })))
+      expect(await queue.add(0, { id: '0' })).toEqual({ id: '0', isNew: false })
+      expect((await queue.list({ limit: 2 })).jobs.map(({ id }) => id)).toEqual(['0', '1'])
+      const workers = apps.map((app) =>
+        app
+          .queue<number | string>('mails', { maxRunning: 2 })
+          .work(({ data }) =>
+            typeof data === 'string' ? data.length : seen[data % 3]?.push(data),
+          ),
+      )
+      await expect
+        .poll(() => queue.counts(), { timeout: 60_000 })
+        .toMatchObject({ workers: 2, bytes: 0 })
+      expect(seen).toEqual([0, 1, 2].map((key) => numbers.filter((one) => one % 3 === key)))
+
+      await workers[0]?.stop()
+      await (await apps[1].session()).close()
+      const large = ['a', 'b', 'c'].map((letter) => queue.run(letter.repeat(524_000)))
+      expect(await Promise.all(large)).toEqual([524_000, 524_000, 524_000])
+      await Promise.all(apps.map((app) => app.close()))
+    })
+
     test('channels route messages, and continue in a new session', async () => {
       const address = await servers()
       const apps = await Promise.all([join(address, '/routing'), join(address, '/routing')])

@@ -13,7 +13,12 @@ const suspicion = { deathCount: 2, waitMs: 5 * 60_000 }
 export type End =
   | { readonly type: 'done'; readonly resultBytes?: number; readonly error?: RecordedError }
   /** Without `retryMs`, the time of the next attempt, the failure is final. */
-  | { readonly type: 'failed'; readonly error: RecordedError; readonly retryMs?: number }
+  | {
+      readonly type: 'failed'
+      readonly error: RecordedError
+      readonly retryMs?: number
+      readonly isInterrupted?: boolean
+    }
   /** The attempt does not count. */
   | { readonly type: 'released'; readonly dueMs?: number }
 

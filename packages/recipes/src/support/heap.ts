@@ -1,9 +1,10 @@
 /** A binary min-heap whose items can be moved and removed. */
+import { TransientMap } from '@conclave/core/internal'
 
 export class Heap<Item> {
   readonly #isBefore: (a: Item, b: Item) => boolean
   readonly #items: Item[] = []
-  readonly #positions = new Map<Item, number>()
+  readonly #positions = new TransientMap<Item, number>()
 
   constructor(isBefore: (a: Item, b: Item) => boolean) {
     this.#isBefore = isBefore

@@ -84,7 +84,10 @@ describe('a queue refuses', () => {
     await (await app.session()).setQuota('/shop/queues/q', { hard: { bytes: 50_000 } })
     queue.work(() => group.clock.sleep(1))
     for (let count = 0; count < 5; count += 1)
-      await expect(queue.add('x'.repeat(60_000))).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED' })
+      await expect(queue.add('x'.repeat(60_000))).rejects.toMatchObject({
+        code: 'QUOTA_EXCEEDED',
+        message: expect.not.stringContaining('operation') as unknown,
+      })
     await group.advance(1_000)
     expect(await queue.counts()).toMatchObject({ waiting: 0, running: 0 })
     expect(errors).toEqual([])

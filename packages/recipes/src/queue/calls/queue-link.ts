@@ -1,5 +1,6 @@
 /** Connects the calls of one queue to its writer. All queues of an app share one write queue, with a lane for each. */
 import type { Call } from '@conclave/core'
+import { codeOf } from '../../support/error-codes.ts'
 import { WriteQueue } from '../../support/writes/write-queue.ts'
 import { Attendance } from './attendance.ts'
 import { QueueState, type QueueHost } from '../queue-state.ts'
@@ -8,6 +9,8 @@ import { QueueWriter } from '../writing/writer.ts'
 
 /** Long enough for a failover. */
 const defaultTimeoutMs = 10_000
+const busyMs = 20
+const unlimited = { timeoutMs: Infinity }
 const nothing: Change<undefined> = { bytes: 0, apply: () => undefined }
 
 export class QueueLink {
@@ -36,10 +39,17 @@ export class QueueLink {
 
   /** Resolves after a transaction that begins after this call, and in which the workers have had a turn. */
   async requestTurn(): Promise<void> {
-    const { what, layout } = this.state
-    await this.#writes.submit(layout.root, `the worker of ${what}`, nothing, 'free', {
-      timeoutMs: Infinity,
-    })
+    const { what, layout, host } = this.state
+    for (;;) {
+      try {
+        await this.#writes.submit(layout.root, `the worker of ${what}`, nothing, 'free', unlimited)
+        return
+      } catch (error) {
+        // A burst of adds has filled the write queue, and will drain.
+        if (codeOf(error) !== 'BUSY') throw error
+      }
+      await host.sessions.clock.sleep(busyMs, host.sessions.drained.signal)
+    }
   }
 }
 

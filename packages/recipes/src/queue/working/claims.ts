@@ -1,6 +1,8 @@
 /** The jobs that one worker has claimed, from the commit of each claim to that of its end. They outlast its shifts. */
 import { Fifo, TransientSet } from '@conclave/core/internal'
+import type { RecordedError } from '../../jobs/runs/run-record.ts'
 import type { LinkedSignal } from '../../support/abort-signals.ts'
+import type { Binding } from '../../support/calls/binding.ts'
 import type { JobPlace } from '../format/layout.ts'
 import type { Job, RetryRules } from '../format/parcel.ts'
 import { isSuspect, type End } from '../transitions.ts'
@@ -22,8 +24,9 @@ export interface Claim {
   plannedMs: number
   claimedMs: number
   data: Uint8Array | undefined
-  /** Set when its function starts. */
+  /** These are set when its function starts. */
   signal: LinkedSignal | undefined
+  binding: Binding | undefined
   /** The progress that is not stored yet. */
   progress: string | undefined
   end: End | undefined
@@ -60,6 +63,16 @@ export class Claims {
     this.progressed.delete(claim)
     this.ended.push(claim)
     if (isSuspect(claim.job)) this.suspectCount -= 1
+  }
+
+  /** Gives up the progress and the results, after the ensemble has had no room for them. The ends may then be accepted. */
+  shed(error: RecordedError): void {
+    this.progressed.clear()
+    for (const claim of this.ended) {
+      if (claim.end?.type === 'done' && claim.value !== undefined)
+        claim.end = { type: 'done', error }
+      claim.value = claim.progress = undefined
+    }
   }
 
   /** Sets how many jobs to claim ahead, from the ends that are about to be stored. */

@@ -2,6 +2,7 @@
  * For each key, the *line* of the parcels that have an unfinished job of it, oldest first. Only the first may start one.
  * A line is a linked list, because one key can have all jobs of a queue, and a parcel can leave from the middle.
  */
+import { TransientMap } from '@conclave/core/internal'
 
 /** The place of a member in the line of one key. */
 export interface Link<Member> {
@@ -18,7 +19,7 @@ export interface InLines<Member> {
 
 export class KeyLines<Member extends InLines<Member>> {
   readonly #isBefore: (a: Member, b: Member) => boolean
-  readonly #lasts = new Map<string, Link<Member>>()
+  readonly #lasts = new TransientMap<string, Link<Member>>()
 
   constructor(isBefore: (a: Member, b: Member) => boolean) {
     this.#isBefore = isBefore

@@ -5,6 +5,7 @@
  * Invariant: a parcel whose jobs wait for others, by a key or a replacement, enters only in the order of creation. Or a
  * job could start while an earlier one is unknown.
  */
+import { TransientMap, TransientSet } from '@conclave/core/internal'
 import { hashOfName } from '../../support/encoding/name-hash.ts'
 import { Heap } from '../../support/heap.ts'
 import { parsePlace, type JobPlace } from '../format/layout.ts'
@@ -69,7 +70,7 @@ export class ParcelIndex {
   failedBytes = 0
   readonly #times: Times
   readonly #onClaimer: (worker: string) => void
-  readonly #entries = new Map<string, Entry>()
+  readonly #entries = new TransientMap<string, Entry>()
   readonly #deleted = new Set<string>()
   readonly #own = new Heap(startsBefore)
   readonly #foreign = new Heap(startsBefore)
@@ -77,8 +78,8 @@ export class ParcelIndex {
   readonly #delayed = new Heap<Entry>((a, b) => a.delayedMs < b.delayedMs)
   readonly #expiring = new Heap<Entry>((a, b) => a.expiryMs < b.expiryMs)
   readonly #failed = new Heap<Entry>((a, b) => a.failedMs < b.failedMs)
-  readonly #running = new Set<Entry>()
-  readonly #discarded = new Set<Entry>()
+  readonly #running = new TransientSet<Entry>()
+  readonly #discarded = new TransientSet<Entry>()
   readonly #lines = new KeyLines<Entry>(isOlder)
   /** The entries that wait for a replaced job, by the name of that job's parcel. */
   readonly #followers = new Map<string, Set<Entry>>()
@@ -369,7 +370,7 @@ function inOrder(heap: Heap<Entry>): Generator<Entry> {
   )
 }
 
-function toggle(set: Set<Entry>, entry: Entry, isIn: boolean): void {
+function toggle(set: TransientSet<Entry>, entry: Entry, isIn: boolean): void {
   if (isIn) set.add(entry)
   else set.delete(entry)
 }

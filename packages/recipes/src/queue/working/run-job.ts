@@ -3,52 +3,27 @@ import { Buffer } from 'node:buffer'
 import { CoordinationError } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { recordedError, type RecordedError } from '../../jobs/runs/run-record.ts'
-import { link, type LinkedSignal } from '../../support/abort-signals.ts'
+import type { LinkedSignal } from '../../support/abort-signals.ts'
 import { Binding } from '../../support/calls/binding.ts'
-import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
+import { isRevoked } from '../../support/error-codes.ts'
 import { attempt, type Ending } from '../../support/ownership/attempt.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
-import { checkLongTime, ownId, type WorkerRules } from '../arguments.ts'
+import type { WorkerRules } from '../arguments.ts'
 import { formatPlace } from '../format/layout.ts'
-import type { QueueState } from '../queue-state.ts'
 import { backoffMsOf, type End } from '../transitions.ts'
 import type { QueueJob } from '../types.ts'
 import type { Claim } from './claims.ts'
+import { Fatal, Later, RunningJob, type JobHost } from './running-job.ts'
 
 /** An error is stored in its parcel, which each claim and end of 31 other jobs writes again. */
 const maxErrorBytes = 2_048
-const maxProgressBytes = 1_024
 
 /** What the attempts of a worker share. */
-export interface RunContext {
-  readonly state: QueueState
+export interface RunContext extends JobHost {
   readonly rules: WorkerRules
   readonly fn: (job: QueueJob) => unknown
   readonly supervisor: Supervisor
-  /** The bindings of the functions that are running. */
-  readonly bindings: WeakSet<Binding>
-  readonly onProgress: (claim: Claim) => void
-  readonly update: (claim: Claim, data: unknown) => Promise<void>
 }
-
-/** What `job.fatal` returns. */
-class Fatal extends Error {
-  override readonly name = 'FatalJobError'
-}
-
-/** What `job.later` returns. */
-class Later extends Error {
-  override readonly name = 'PostponedJob'
-  readonly ms: number
-
-  constructor(ms: number) {
-    super(`the job runs again in ${ms} ms, if its function throws this`)
-    this.ms = ms
-  }
-}
-
-const fatal = (cause: unknown): Error => new Fatal(messageOf(cause), { cause })
-const later = (ms: number): Error => new Later(checkLongTime(ms, 'ms of later()'))
 
 export function idOf({ job, place }: Pick<Claim, 'job' | 'place'>): string {
   return job.id ?? formatPlace(place)
@@ -57,12 +32,12 @@ export function idOf({ job, place }: Pick<Claim, 'job' | 'place'>): string {
 /** Runs a claimed job. Never rejects. */
 export async function runJob(claim: Claim, context: RunContext): Promise<End> {
   const { state, rules, supervisor } = context
-  const { session, certain, stopping } = claim.shift
+  const { session, stopping } = claim.shift
   const id = idOf(claim)
   const name = `job ${id} of ${state.what}`
-  const signal = (claim.signal = link(certain))
-  const binding = new Binding(name, { session, signal })
-  context.bindings.add(binding)
+  const signal = (claim.signal = claim.shift.newSignal())
+  if (signal.aborted) return { type: 'released' }
+  const binding = (claim.binding = new Binding(name, { session, signal }))
   const onError = (error: unknown): void => {
     if (!(error instanceof Later)) supervisor.onError(causeOf(error), name)
   }
@@ -82,7 +57,7 @@ export async function runJob(claim: Claim, context: RunContext): Promise<End> {
   let couldStopEarly: boolean | undefined
   signal.onRelease(() => (hasAborted = true))
   const ending = await attempt(supervisor, invocation, async () => {
-    claim.value = await context.fn(jobOf(id, claim, signal, context))
+    claim.value = await context.fn(new RunningJob(id, claim, signal, context))
     // A function that has blocked the event loop returns before its signal has had a chance to abort.
     couldStopEarly = (hasAborted && signal.isExposed) || binding.hasRefused
   })
@@ -90,35 +65,6 @@ export async function runJob(claim: Claim, context: RunContext): Promise<End> {
   signal.release()
   const isLateEnd = ending.abort === 'lost' && couldStopEarly === false
   return ending.state === 'done' || isLateEnd ? { type: 'done' } : endOf(ending, claim, context)
-}
-
-function jobOf(id: string, claim: Claim, signal: LinkedSignal, context: RunContext): QueueJob {
-  const { layout, what } = context.state
-  const job: QueueJob & { readonly [ownId]: string } = {
-    id,
-    [ownId]: id,
-    data: unpackValue(claim.data as Uint8Array),
-    attempt: claim.job.attempts ?? 1,
-    plannedAt: new Date(claim.plannedMs),
-    // A getter, to detect whether the function uses its signal. If it does not, an abort cannot have cut it short.
-    get signal() {
-      return signal.signal
-    },
-    token: BigInt(claim.zxid),
-    proof: { path: layout.worker(claim.shift.name), version: 0 },
-    progress(value) {
-      const remedy = 'report less, such as a number'
-      const to = { what: `the progress of a job of ${what}`, maxBytes: maxProgressBytes, remedy }
-      const text = Buffer.from(packValue(value, to)).toString('base64')
-      if (claim.end !== undefined) return
-      claim.progress = text
-      context.onProgress(claim)
-    },
-    update: (data) => context.update(claim, data),
-    fatal,
-    later,
-  }
-  return job
 }
 
 /** Returns the end of an attempt that is not done. */
@@ -134,7 +80,12 @@ function endOf(
   const isInterrupted = ending.state === 'interrupted'
   if (isInterrupted && ending.abort === 'stopped' && rules.attempts > 1) return { type: 'released' }
   const error = storedError(isInterrupted ? interruptionOf(signal?.reason ?? thrown) : thrown)
-  if (job.isLast === true) return { type: 'failed', error }
+  if (job.isLast === true)
+    return {
+      type: 'failed',
+      error,
+      isInterrupted: isInterrupted && !isRevoked(signal as LinkedSignal),
+    }
   const fraction = state.host.sessions.entropy.fraction()
   return { type: 'failed', error, retryMs: nowMs + backoffMsOf(job.attempts ?? 1, rules, fraction) }
 }

@@ -19,6 +19,7 @@ const highWaterMark = 100_000
 
 export class Shift {
   readonly name: string
+  readonly path: string
   readonly session: Session
   /** Aborts when the shift ends, for any reason. */
   readonly over: LinkedSignal
@@ -41,6 +42,7 @@ export class Shift {
     onChange: () => void,
   ) {
     this.name = name
+    this.path = state.layout.worker(name)
     this.session = session
     this.#state = state
     this.#onChange = onChange
@@ -53,10 +55,8 @@ export class Shift {
     })
   }
 
-  /** Aborts when the session may have ended. It is shared, because listening to a native signal is slow. */
-  get certain(): LinkedSignal {
-    if (this.#certain?.aborted !== false) this.#certain = link(this.session.certain())
-    return this.#certain
+  get isCertain(): boolean {
+    return !this.session.certain().aborted
   }
 
   /** The local time from which `isDead` is true for some worker. */
@@ -68,6 +68,17 @@ export class Shift {
     return sinceMs + lateEndMs
   }
 
+  /** Returns a signal for a job, which aborts when the session may have ended. */
+  newSignal(): LinkedSignal {
+    // The jobs share one listener, because adding one to a native signal is slow.
+    if (this.#certain === undefined) {
+      const certain = (this.#certain = link(this.session.certain()))
+      certain.onRelease(() => (this.#certain = undefined))
+      return link(certain)
+    }
+    return link(this.#certain)
+  }
+
   isDead(worker: string, localMs: number): boolean {
     return localMs >= (this.#vanished.get(worker) ?? Infinity) + lateEndMs
   }
@@ -75,14 +86,14 @@ export class Shift {
   /** Registers, and follows the queue until `over` aborts. Rejects if it cannot. */
   async follow(): Promise<void> {
     const { session } = this
-    const { layout, clock } = this.#state
+    const { clock } = this.#state
     session.on('state', this.#onChange)
     try {
       await this.#state.load(session, true)
       const create = async (): Promise<unknown> => {
         // Otherwise the znode could come after `leave`.
         this.over.throwIfAborted()
-        return session.create(layout.worker(this.name), undefined, { mode: 'ephemeral' })
+        return session.create(this.path, undefined, { mode: 'ephemeral' })
       }
       await Promise.all([this.#retry(create).catch(ignoring('NODE_EXISTS')), clock.learn(session)])
       await Promise.all([this.#followParcels(), this.#followSettings(), this.#followWorkers()])
@@ -97,8 +108,7 @@ export class Shift {
   /** Deletes the znode. What is still claimed under its name then counts a death. */
   async leave(): Promise<void> {
     this.#certain?.release()
-    const path = this.#state.layout.worker(this.name)
-    await this.#retry(() => this.session.delete(path)).catch(ignoring('NO_NODE'))
+    await this.#retry(() => this.session.delete(this.path)).catch(ignoring('NO_NODE'))
   }
 
   async #followParcels(): Promise<void> {
@@ -158,7 +168,7 @@ export class Shift {
     this.#live = await this.session.children(layout.workers)
     if (!this.#live.includes(this.name)) {
       const message = `the worker of ${this.#state.what} has to start again: somebody has deleted its znode`
-      throw new CoordinationError('NO_NODE', message, { path: layout.worker(this.name) })
+      throw new CoordinationError('NO_NODE', message, { path: this.path })
     }
     const gone = [...claimers].filter((name) => !this.#live.includes(name))
     this.#vanished = new Map(gone.map((name) => [name, this.#vanished.get(name) ?? clock.localMs]))

@@ -110,7 +110,7 @@ export class WorkerTurn implements Turn {
     this.#sentMs = state.clock.localMs
     // Besides guarding claims, touching an ephemeral znode lets ends use the reserves of a full memory.
     if (shift !== undefined && !shift.over.aborted && this.#endCount + this.#claims.length > 0)
-      txn.check(state.layout.worker(shift.name), 0)
+      txn.check(shift.path, 0)
     const unread = this.#claims.filter(({ data }) => data === undefined)
     if (unread.length === 0) return
     // The read goes ahead of the commit, in the same round trip.
@@ -250,6 +250,7 @@ export class WorkerTurn implements Turn {
       claimedMs: 0,
       data,
       signal: undefined,
+      binding: undefined,
       progress: undefined,
       end: undefined,
       value: undefined,

@@ -20,19 +20,22 @@ import type { QueueState } from '../queue-state.ts'
 import type { Parcels } from '../reading/parcels.ts'
 import type { QueueJob } from '../types.ts'
 import type { Draft } from '../writing/draft.ts'
+import { isAboutSize } from '../writing/refusals.ts'
 import type { Participant, Turn } from '../writing/writer.ts'
 import { correctedUsage, waitMsOf } from './agenda.ts'
 import { Claims, type Claim } from './claims.ts'
 import { idOf, runJob, storedError, type RunContext } from './run-job.ts'
 import { Shift } from './shift.ts'
 import { WorkerTurn, type TurnResult } from './turn.ts'
-import { DropReports } from './upkeep.ts'
+import { DropReports, type Tended } from './upkeep.ts'
 
 /** A job that was claimed ahead is returned if it has not started by then. */
 const maxAheadMs = 100
 const progressEveryMs = 1_000
 /** The pause after the ensemble has refused a turn. */
 const refusedMs = 1_000
+/** While other workers have a share of `maxRunning`, one pauses for some commits after so many, so that they can give it back. */
+const yielding = { afterCount: 16, forCount: 3 }
 /** A job that waits for nothing ends within this many microtasks. */
 const quietTickCount = 24
 
@@ -52,7 +55,6 @@ export class QueueWorker implements Participant {
   readonly #fn: (job: QueueJob) => unknown
   readonly #id: string
   readonly #claims = new Claims()
-  readonly #bindings = new WeakSet<Binding>()
   readonly #wakeup: Wakeup
   readonly #drops: DropReports
   #shift: Shift | undefined
@@ -66,6 +68,7 @@ export class QueueWorker implements Participant {
   /** Counts the starts and ends of jobs. */
   #stepCount = 0
   #commitMs = 0
+  #commitCount = 0
   /** Local times: before which no turn is requested, and before which no progress is stored. */
   #resumeMs = -Infinity
   #progressMs = -Infinity
@@ -95,7 +98,7 @@ export class QueueWorker implements Participant {
 
   /** Returns true if the binding is that of one of this worker's jobs. */
   owns(binding: Binding | undefined): boolean {
-    return binding !== undefined && this.#bindings.has(binding)
+    return binding !== undefined && [...this.#claims.held].some((one) => one.binding === binding)
   }
 
   /** Claims no further job. Resolves when the running ones have ended. */
@@ -172,7 +175,7 @@ export class QueueWorker implements Participant {
       rules: this.#rules,
       claims,
       shift,
-      mayClaim: this.#mayStart(shift) && localMs >= this.#resumeMs,
+      mayClaim: this.#mayClaim(shift) && localMs >= this.#resumeMs,
       storesProgress,
       correctedUsage: () => correctedUsage(state, claims, this.#id, shift),
       onDone: (result: TurnResult) => {
@@ -190,13 +193,7 @@ export class QueueWorker implements Participant {
       host.onError(error, what)
     this.#failure = error
     this.#resumeMs = clock.localMs + refusedMs
-    // Without what makes them grow, the ends may be accepted.
-    claims.progressed.clear()
-    for (const claim of claims.ended) {
-      if (claim.end?.type === 'done' && claim.value !== undefined)
-        claim.end = { type: 'done', error: storedError(error) }
-      claim.value = claim.progress = undefined
-    }
+    if (isAboutSize(error)) claims.shed(storedError(error))
     // There will be no other session. The jobs are run again, as after a crash.
     if (host.sessions.closing.aborted) claims.ended = []
     this.#wakeup.wake()
@@ -214,7 +211,7 @@ export class QueueWorker implements Participant {
     let waitMs = Infinity
     if (!this.#hasRequestedTurn) {
       const facts = { state, claims, rules: this.#rules, workerId: this.#id, shift: this.#shift }
-      const turnMs = waitMsOf(facts, this.#mayStart(this.#shift), this.#progressMs)
+      const turnMs = waitMsOf(facts, this.#mayClaim(this.#shift), this.#progressMs)
       waitMs = Math.max(turnMs, this.#resumeMs - localMs)
       if (waitMs <= 0) void this.#requestTurn()
     }
@@ -254,7 +251,7 @@ export class QueueWorker implements Participant {
         claims.end(claim, end)
         if (end.type === 'done') this.#failure = undefined
         else if (end.type === 'failed' && end.retryMs === undefined)
-          this.#onFailed(claim, end.error)
+          this.#onFailed(claim, end.error, end.isInterrupted === true)
       }
       if (!this.#hasRequestedTurn) this.#wakeup.wake()
     }
@@ -267,10 +264,14 @@ export class QueueWorker implements Participant {
     return isAhead && localMs - claimedMs >= maxAheadMs
   }
 
-  #mayStart(shift: Shift | undefined): boolean {
+  /** Leaves out whether the session is certain, which takes a look at the clock. `runJob` has to check that anyway. */
+  #mayStart(shift: Shift): boolean {
     if (this.#isStopping || this.#dependencies.grace.hasBegun) return false
-    if (shift === undefined || this.#state.settings.value.isPaused) return false
-    return !shift.over.aborted && !shift.certain.aborted
+    return !shift.over.aborted && !this.#state.settings.value.isPaused
+  }
+
+  #mayClaim(shift: Shift | undefined): boolean {
+    return shift !== undefined && this.#mayStart(shift) && shift.isCertain
   }
 
   async #requestTurn(): Promise<void> {
@@ -281,22 +282,33 @@ export class QueueWorker implements Participant {
   }
 
   #onTurnDone({ claims, failed, dropped, commitMs }: TurnResult): void {
-    const { host, what, clock } = this.#state
-    this.#commitMs = commitMs ?? this.#commitMs
+    const { clock } = this.#state
+    if (commitMs !== undefined) this.#onCommit(commitMs)
     for (const claim of claims) this.#claims.add(claim)
     if (claims.length > 0) this.#beginBusy()
     // They are returned, and would be claimed again at once.
     if (claims.some(({ data }) => data === undefined)) this.#resumeMs = clock.localMs + refusedMs
-    for (const one of failed) {
-      const error = this.#onFailed(one, one.job.error)
-      host.onError(error, `job ${idOf(one)} of ${what}`)
-    }
+    for (const one of failed) this.#onFailed(one, one.job.error, true)
     this.#drops.add(dropped)
     this.#wakeup.wake()
   }
 
-  #onFailed(job: Pick<Claim, 'job' | 'place'>, cause: RecordedError | undefined): Error {
-    return (this.#failure = asNotice(jobFailedError(idOf(job), this.#state.what, cause)))
+  #onCommit(commitMs: number): void {
+    const { usage, clock } = this.#state
+    this.#commitMs = commitMs
+    if ((this.#commitCount += 1) % yielding.afterCount !== 0) return
+    if (Object.keys(usage.value.running).some((name) => !name.startsWith(this.#id)))
+      this.#resumeMs = Math.max(
+        this.#resumeMs,
+        clock.localMs + Math.min(yielding.forCount * Math.max(commitMs, 1), maxAheadMs),
+      )
+  }
+
+  /** Notes a final failure. `isUnreported` if no function has thrown its cause. */
+  #onFailed(job: Tended, cause: RecordedError | undefined, isUnreported: boolean): void {
+    const { host, what } = this.#state
+    this.#failure = asNotice(jobFailedError(idOf(job), what, cause))
+    if (isUnreported) host.onError(this.#failure, `job ${idOf(job)} of ${what}`)
   }
 
   /** Lets the grace period of a shutdown wait until the last end is stored. */
@@ -334,7 +346,6 @@ export class QueueWorker implements Participant {
       rules: this.#rules,
       fn: this.#fn,
       supervisor,
-      bindings: this.#bindings,
       update: this.#dependencies.update,
       onProgress: (claim) => {
         if (this.#claims.progressed.size === 0) this.#wakeup.wake()

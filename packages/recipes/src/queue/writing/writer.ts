@@ -4,8 +4,8 @@
  */
 import { Buffer } from 'node:buffer'
 import type { ReadResult, Session, Stat, Transaction } from '@conclave/core'
-import { codeOf, isEnding, isMemoryFull } from '../../support/error-codes.ts'
-import { isConflict, isTransient } from '../../support/writes/retry.ts'
+import { isEnding, isMemoryFull } from '../../support/error-codes.ts'
+import { isTransient } from '../../support/writes/retry.ts'
 import type { BatchWriter, Lane, QueuedWrite } from '../../support/writes/write-queue.ts'
 import { receiptIfApplied, type Receipt } from '../../table/receipt.ts'
 import { formatPlace, parcelNamer } from '../format/layout.ts'
@@ -14,15 +14,14 @@ import type { QueueState } from '../queue-state.ts'
 import { yieldToEventLoop, type Parcels } from '../reading/parcels.ts'
 import { Account } from './account.ts'
 import type { Change, ChangeContext } from './changes.ts'
+import { Conflicts } from './conflicts.ts'
 import { Draft } from './draft.ts'
 import { addOperations } from './operations.ts'
 import { noReadings, read, type Readings } from './readings.ts'
+import { isAboutSize, withoutOperation } from './refusals.ts'
 
 /** The calls of one transaction have at most this many jobs, and beyond the first call this much data. */
 export const batchLimits = { jobCount: 1_024, bytes: 256 * 1024, retryCount: 16 }
-/** After `prompt` conflicts in a row the writer backs off. After `fatal` it gives up, since somebody has deleted a znode. */
-const conflictCounts = { prompt: 2, fatal: 100 }
-const maxBackoffMs = 100
 /** A caller that repeats a refused add would otherwise starve the event loop. */
 const maxBatchesWithoutWrite = 100
 
@@ -71,7 +70,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
   #readsIds = false
   /** The parcels of the last draft that met a conflict. */
   #doubted: readonly string[] = []
-  #conflictCount = 0
+  readonly #conflicts = new Conflicts()
   #writelessCount = 0
   /** True if the ends have left no room for the first call. */
   #isCallsFirst = false
@@ -102,9 +101,8 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       if (isTransient(error) || isEnding(error) || session.alive.aborted) throw error
       lane.onAnswered()
       if (isMemoryFull(error)) lane.onMemoryFull()
-      if (isConflict(error) && this.#conflictCount < conflictCounts.fatal)
-        await this.#onConflict(draft, signal)
-      else this.#onRefused(plan, error)
+      if (this.#conflicts.isWorthRetry(error)) await this.#onConflict(draft, signal)
+      else this.#onRefused(plan, withoutOperation(error, this.#state.layout.root))
     }
   }
 
@@ -174,7 +172,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     }
     if (this.#isCallsFirst) for (const turn of turns) turn.planEnds()
     this.#isCallsFirst = !this.#isCallsFirst && results.size === 0 && waiting.length > 0
-    for (const turn of turns) turn.planClaims()
+    if (!this.#conflicts.takeModesty()) for (const turn of turns) turn.planClaims()
     return { draft, turns, results }
   }
 
@@ -211,7 +209,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
 
     const onApplied = (written: ReadResult): Promise<void> => {
       const { stat } = written
-      this.#conflictCount = 0
+      this.#conflicts.reset()
       account.onWritten({ path: receipt.path, ...written })
       if (usage !== undefined)
         state.onRead(layout.usage, { data: usage, stat: { ...stat, version: usageVersion + 1 } })
@@ -242,18 +240,16 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     this.#account.forget()
     this.#readsIds = true
     this.#doubted = [...draft.parcels.values()].flatMap(({ stored }) => stored?.name ?? [])
-    const lateCount = (this.#conflictCount += 1) - conflictCounts.prompt
-    if (lateCount > 0)
-      await clock.sleep(Math.min(2 ** lateCount, maxBackoffMs) * entropy.fraction(), signal)
+    const { backoffMs } = this.#conflicts
+    if (backoffMs > 0) await clock.sleep(backoffMs * entropy.fraction(), signal)
   }
 
   /** Fails as little as explains a refusal, such as one for memory or a quota. The rest is sent again without it. */
   #onRefused({ results }: Plan, error: unknown): void {
-    this.#conflictCount = 0
+    this.#conflicts.reset()
     const calls = [...results.keys()]
     const growing = calls.filter(({ item }) => item.bytes > 0 || item.needsData === true)
-    const isAboutSize = codeOf(error) === 'LIMIT_EXCEEDED' || codeOf(error) === 'QUOTA_EXCEEDED'
-    const refused = isAboutSize && growing.length > 0 ? growing : calls
+    const refused = isAboutSize(error) && growing.length > 0 ? growing : calls
     for (const { call } of refused) call.fail(error)
     if (refused !== growing) for (const worker of this.workers) worker.onRefused(error)
   }

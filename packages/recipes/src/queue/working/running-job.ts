@@ -1,0 +1,85 @@
+/** Implements `QueueJob`. Its functions need no `this`, and its fields are its own, so that it can be destructured and copied. */
+import { Buffer } from 'node:buffer'
+import { messageOf } from '@conclave/core/internal'
+import type { LinkedSignal } from '../../support/abort-signals.ts'
+import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
+import { enumerableGetter, type OwnershipProof } from '../../support/ownership/owner.ts'
+import { checkLongTime, ownId } from '../arguments.ts'
+import type { QueueState } from '../queue-state.ts'
+import type { QueueJob } from '../types.ts'
+import type { Claim } from './claims.ts'
+
+const maxProgressBytes = 1_024
+
+/** What a job needs of its worker. */
+export interface JobHost {
+  readonly state: QueueState
+  readonly onProgress: (claim: Claim) => void
+  readonly update: (claim: Claim, data: unknown) => Promise<void>
+}
+
+/** What `job.fatal` returns. */
+export class Fatal extends Error {
+  override readonly name = 'FatalJobError'
+}
+
+/** What `job.later` returns. */
+export class Later extends Error {
+  override readonly name = 'PostponedJob'
+  readonly ms: number
+
+  constructor(ms: number) {
+    super(`the job runs again in ${ms} ms, if its function throws this`)
+    this.ms = ms
+  }
+}
+
+const fatal = (cause: unknown): Error => new Fatal(messageOf(cause), { cause })
+const later = (ms: number): Error => new Later(checkLongTime(ms, 'ms of later()'))
+
+/** A class, because an object literal with a getter takes longer to make than an empty job to run. */
+export class RunningJob implements QueueJob {
+  readonly id: string
+  readonly data: unknown
+  readonly attempt: number
+  readonly plannedAt: Date
+  readonly token: bigint
+  readonly proof: OwnershipProof
+  readonly progress: QueueJob['progress']
+  readonly update: QueueJob['update']
+  readonly fatal = fatal
+  readonly later = later
+  readonly [ownId]: string
+  readonly #signal: LinkedSignal
+
+  constructor(id: string, claim: Claim, signal: LinkedSignal, host: JobHost) {
+    this.id = this[ownId] = id
+    this.data = unpackValue(claim.data as Uint8Array)
+    this.attempt = claim.job.attempts ?? 1
+    this.plannedAt = new Date(claim.plannedMs)
+    this.token = BigInt(claim.zxid)
+    this.proof = { path: claim.shift.path, version: 0 }
+    this.progress = (value) => reportProgress(claim, value, host)
+    this.update = (data) => host.update(claim, data)
+    this.#signal = signal
+    Object.defineProperty(this, 'signal', ownSignal)
+  }
+
+  /** A getter, to detect whether the function uses its signal. If it does not, an abort cannot have cut it short. */
+  get signal(): AbortSignal {
+    return this.#signal.signal
+  }
+}
+
+const ownSignal = enumerableGetter(RunningJob.prototype, 'signal')
+
+function reportProgress(claim: Claim, value: unknown, { state, onProgress }: JobHost): void {
+  const bytes = packValue(value, {
+    what: `the progress of a job of ${state.what}`,
+    maxBytes: maxProgressBytes,
+    remedy: 'report less, such as a number',
+  })
+  if (claim.end !== undefined) return
+  claim.progress = Buffer.from(bytes).toString('base64')
+  onProgress(claim)
+}

@@ -1,0 +1,43 @@
+/** Counts a writer's conflicts in a row, and says how to go on after them. */
+import { codeOf } from '../../support/error-codes.ts'
+import { isConflict } from '../../support/writes/retry.ts'
+
+/** So many conflicts are retried at once, and in full. */
+const promptCount = 2
+const maxBackoffMs = 16
+/** A race explains a znode that is missing, or is there already, only a few times. Otherwise somebody has tampered with it. */
+const maxOddCount = 100
+
+export class Conflicts {
+  #count = 0
+  #oddCount = 0
+  #isModest = false
+
+  /** The longest wait before the next draft. */
+  get backoffMs(): number {
+    return this.#count > promptCount ? Math.min(2 ** (this.#count - promptCount), maxBackoffMs) : 0
+  }
+
+  /** Notes a refusal. Returns true if it is a conflict that fresh reads can resolve. */
+  isWorthRetry(error: unknown): boolean {
+    if (!isConflict(error)) return false
+    this.#count += 1
+    this.#oddCount = codeOf(error) === 'BAD_VERSION' ? 0 : this.#oddCount + 1
+    this.#isModest = this.#count >= promptCount
+    return this.#oddCount <= maxOddCount
+  }
+
+  /**
+   * Returns true if the next draft should have no claims and no upkeep. Workers compete for those, and one that is
+   * nearer to the leader can win every time. The adds and ends beside them would then never be stored.
+   */
+  takeModesty(): boolean {
+    const isModest = this.#isModest
+    this.#isModest = false
+    return isModest
+  }
+
+  reset(): void {
+    this.#count = this.#oddCount = 0
+  }
+}
