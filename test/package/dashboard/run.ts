@@ -1,6 +1,6 @@
 /**
  * `npm run test:dashboard`: the pages of `conclave/dashboard` in Chromium, on three peers with a service. With `--measure` it prints how long
- * the first screen takes with 10,000 znodes and 1,000 sessions. With `--screenshot FILE` it also takes the picture of the
+ * the first screen takes with 10,000 znodes and 1,000 sessions, and with `--measure-queue` only what a backlog costs. With `--screenshot FILE` it also takes the picture of the
  * manual, and with `--job-screenshot FILE` one of a job's page. Needs Debian's `chromium`.
  */
 import assert from 'node:assert/strict'
@@ -14,6 +14,7 @@ import { checkFirstVisit } from './first-visit.ts'
 import { checkJobs } from './jobs.ts'
 import { checkKilledVoter } from './killed-voter.ts'
 import { startEnsemble, startShop } from './lively-ensemble.ts'
+import { measureQueue } from './queue-cost.ts'
 import { checkQueues } from './queues.ts'
 
 const sessionCount = 1_000
@@ -125,6 +126,11 @@ async function measure(browser: Browser, address: string, session: Session): Pro
     )
     await page.close()
   }
+}
+
+if (process.argv.includes('--measure-queue')) {
+  for (const isScattered of [false, true]) await measureQueue(isScattered, say)
+  process.exit()
 }
 
 await using ensemble = await startEnsemble({ writable: true })
