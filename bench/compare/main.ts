@@ -15,6 +15,8 @@ import { groups } from './lines/all-lines.ts'
 import { compareMemory, memoryLines } from './memory/compare-memory.ts'
 import { describeMachine } from './report/machine.ts'
 import { compareOptions, type CompareOptions } from './options.ts'
+import { compareQueues } from './queue/compare-queues.ts'
+import { queueLines } from './queue/queue-lines.ts'
 import { compareRecipes } from './recipes/compare-recipes.ts'
 import { recipeLines } from './recipes/recipe-lines.ts'
 import { joined, stubName, type Comparison, type Results, type Row } from './report/rows.ts'
@@ -97,6 +99,7 @@ for (const [kind, lines, measure] of [
   [options.zones ? 'zones' : 'recipes', recipeLines, compareRecipes],
   ['memory', memoryLines, compareMemory],
   ['backlogs', backlogLines, compareBacklogs],
+  ['queues', queueLines, compareQueues],
   ['scale', scaleLines, compareScale],
   ['requests', groups.flatMap((group) => group.lines), compare],
 ] as const) {

@@ -13,6 +13,7 @@ export function writeDocuments({
   requests,
   recipes,
   backlogs,
+  queues,
   scale,
   memory,
   zones,
@@ -24,6 +25,7 @@ export function writeDocuments({
   if (recipes !== undefined) replaceTable('<!-- Written by bench compare: recipes -->\n\n', recipes)
   if (backlogs !== undefined)
     replaceTable('<!-- Written by bench compare: backlogs -->\n\n', backlogs)
+  if (queues !== undefined) replaceTable('<!-- Written by bench compare: queues -->\n\n', queues)
   if (scale !== undefined)
     replaceTable('<!-- Written by bench compare: scale -->\n\n', scale, figures)
   if (memory !== undefined) replaceTable('<!-- Written by bench compare: memory -->\n\n', memory)

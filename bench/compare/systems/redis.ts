@@ -7,6 +7,7 @@ import { requireProgram } from './system.ts'
 /** Returns its address, and adds what must be ended to `endings`. Throws `MissingProgram`. */
 export async function startDurableRedis(
   endings: (() => Promise<unknown>)[],
+  onStarted?: (pid: number) => unknown,
 ): Promise<{ host: string; port: number }> {
   requireProgram('redis-server', "install Debian's package redis-server")
   const host = '127.0.0.1'
@@ -21,5 +22,6 @@ export async function startDurableRedis(
     },
   })
   endings.push(() => redis.end())
+  onStarted?.(redis.member(1).process.pid)
   return { host, port: redis.member(1).clientPort }
 }

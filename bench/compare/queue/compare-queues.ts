@@ -1,0 +1,131 @@
+/** The lines `queue-…`: `app.queue` on two replicas with PostgreSQL, beside BullMQ on a Redis. Both sync every write. */
+import { createRequire } from 'node:module'
+import type { ReplicaOptions } from 'conclave'
+import { benchLaunch, startScript } from '../../processes.ts'
+import type { CompareOptions } from '../options.ts'
+import { describeMachine } from '../report/machine.ts'
+import type { Comparison, Row } from '../report/rows.ts'
+import { headOf, textOf } from '../report/table.ts'
+import { startPair } from '../systems/pair.ts'
+import { startDurableRedis } from '../systems/redis.ts'
+import {
+  adding,
+  queueLines,
+  type QueueLine,
+  type QueueProcess,
+  type QueueSystem,
+} from './queue-lines.ts'
+import { concurrency, type QueueRequest } from './queue-process.ts'
+
+type Endings = (() => Promise<unknown>)[]
+type Systems = ReadonlyMap<string, QueueSystem>
+
+const { version } = createRequire(import.meta.url)('bullmq/package.json') as { version: string }
+let queueCount = 0
+
+async function startConclave(endings: Endings): Promise<QueueSystem> {
+  const joining = (options: ReplicaOptions): QueueRequest<ReplicaOptions> => ({
+    type: 'connect',
+    options,
+  })
+  const pair = await startPair(
+    await benchLaunch('compare/queue/conclave-process.ts'),
+    joining,
+    endings,
+  )
+  return {
+    about: `Conclave on Node.js ${process.versions.node}, two replicas on PostgreSQL with fsync`,
+    processes: [pair[0] as QueueProcess, pair[1] as QueueProcess],
+    holderPids: pair.map((one) => one.process.pid),
+  }
+}
+
+async function startBullMq(endings: Endings): Promise<QueueSystem> {
+  let redisPid = 0
+  const options = await startDurableRedis(endings, (pid) => (redisPid = pid))
+  const start = async (): Promise<QueueProcess> => {
+    const one = await startScript<QueueRequest<typeof options>>('compare/queue/bullmq-process.ts')
+    endings.push(() => one.kill())
+    await one.ask({ type: 'connect', options })
+    return one
+  }
+  return {
+    about: `BullMQ ${version} on one Redis with appendfsync always`,
+    processes: [await start(), await start()],
+    holderPids: [redisPid],
+  }
+}
+
+async function withSystems(
+  without: readonly string[],
+  use: (systems: Systems) => Promise<void>,
+): Promise<void> {
+  const endings: Endings = []
+  try {
+    const systems = new Map([['Conclave', await startConclave(endings)]])
+    if (!without.includes('BullMQ, Redis')) systems.set('BullMQ, Redis', await startBullMq(endings))
+    await use(systems)
+  } finally {
+    for (const end of endings.toReversed()) await end()
+  }
+}
+
+async function inNewQueue(
+  system: QueueSystem,
+  measure: QueueLine['measure'],
+  seconds: number,
+): Promise<readonly number[]> {
+  const name = `q${(queueCount += 1)}`
+  for (const one of system.processes) await one.ask({ type: 'open', name })
+  const figures = await measure(system, 1_000 * seconds)
+  for (const one of system.processes) await one.ask({ type: 'close' })
+  return figures
+}
+
+/** Measures the lines. Calls `onLine` with all results so far, because a later line may fail. */
+export async function compareQueues(
+  options: CompareOptions,
+  onLine: (results: Comparison) => void,
+): Promise<void> {
+  const { names, rounds, seconds, warmUpSeconds, without } = options
+  const lines = queueLines.filter(({ name }) => names.includes(name))
+  const rows: Row[] = []
+  /** `inRound` provides the systems of one round. */
+  const measureLine = async (
+    line: QueueLine,
+    inRound: (use: (systems: Systems) => Promise<void>) => Promise<void>,
+  ): Promise<void> => {
+    const byTitle = line.titles.map((title) => ({ title, rounds: {} as Record<string, number[]> }))
+    let last: Systems = new Map()
+    for (let round = 0; round < rounds; round += 1) {
+      await inRound(async (systems) => {
+        for (const [column, system] of (last = systems)) {
+          const figures = await inNewQueue(system, line.measure, seconds)
+          for (const [at, one] of byTitle.entries())
+            (one.rounds[column] ??= []).push(figures[at] ?? NaN)
+        }
+      })
+    }
+    const systems = [...last.keys()]
+    if (rows.length === 0) console.log(`\n${headOf(systems)}`)
+    for (const one of byTitle) {
+      const row: Row = { ...one, unit: line.unit, kind: 'result' }
+      console.log(textOf(row, systems))
+      rows.push(row)
+    }
+    onLine({ environment: describeMachine([...last.values()]), systems, rows })
+  }
+
+  const warm = lines.filter(({ leavesJobs }) => leavesJobs !== true)
+  if (warm.length > 0) {
+    await withSystems(without, async (systems) => {
+      // The code of a commit is compiled only after thousands of them, and large batches make few.
+      for (const system of systems.values())
+        for (const callerCount of [1, concurrency])
+          await inNewQueue(system, adding(callerCount), warmUpSeconds / 2)
+      for (const line of warm) await measureLine(line, (use) => use(systems))
+    })
+  }
+  for (const line of lines)
+    if (line.leavesJobs === true) await measureLine(line, (use) => withSystems(without, use))
+}
