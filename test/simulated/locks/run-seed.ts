@@ -46,7 +46,7 @@ export async function runSeed(seed: number): Promise<Outcome & { readonly ownerC
     note(`failed: ${failure.split('\n', 1)[0]}`)
     return { seed, failure, trace: [...trace], ownerCount: referee.ownerCount }
   } finally {
-    world.close()
+    await world.close()
   }
 }
 

@@ -130,11 +130,10 @@ export class World {
     }
   }
 
-  /** Does not wait: a peer that was closing by itself would need virtual time for that. */
-  close(): void {
+  async close(): Promise<void> {
     const over = new CoordinationError('PEER_CLOSED', 'the run is over')
     this.time.end(over)
-    for (const member of this.running) void member.close(over)
+    await Promise.all(this.running.map((member) => member.close(over)))
   }
 
   #delayMs(): number {

@@ -13,6 +13,8 @@ import {
   briefStepMs,
   createAskingController,
   createController,
+  nextMicrotask,
+  onAbort,
   type Clock,
 } from '@conclave/runtime'
 import { createEmitter } from '../platform/emitter.ts'
@@ -167,10 +169,16 @@ export class SessionLife {
     const { clock } = this.#source
     return new Promise((resolve) => {
       const cancel = clock.after(Math.min(withinMs, briefStepMs), resolve)
+      const finish = (): void => resolve(close().catch(() => undefined))
+      // A session that has ended has no lock left to protect.
+      onAbort(this.alive, () => {
+        cancel()
+        nextMicrotask(finish)
+      })
       this.#onLastOwnerDone = () => {
         cancel()
         // Defer the close, so that the recipe first submits its final writes, such as the record of a run.
-        clock.after(0, () => resolve(close().catch(() => undefined)))
+        clock.after(0, finish)
       }
       this.#source.afterDelivery(() => this.onTime())
     })

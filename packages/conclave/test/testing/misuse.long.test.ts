@@ -144,6 +144,17 @@ describe('a closed ensemble', () => {
     await closing
     expect(await group.peer(1).closed).toBeUndefined()
   })
+
+  test('can be closed while a closing peer waits for the callback of a lock', async () => {
+    const group = await ensemble({ peers: 3 })
+    const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+    await new Promise((onHeld) => void app.lock('a', () => new Promise(onHeld)))
+    const closing = group.peer(1).close()
+    await group.advance(10)
+    await group.close()
+    await closing
+    expect(await group.peer(1).closed).toBeUndefined()
+  })
 })
 
 test('an app that keeps the real clock gets a warning that names group.clock', async () => {
