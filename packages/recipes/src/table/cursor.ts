@@ -12,7 +12,7 @@ export const minChunkSize = 8
 export const chunkBytes = 1024 * 1024
 /** A chunk can have this many entries that are not read. */
 const maxListedCount = 4_096
-/** A pass through the whole table lists several buckets at once: as many as have about `nameCount` names. */
+/** Several buckets are listed at once: as many as fill a chunk, or have about `nameCount` names in a pass through the whole table. */
 const listing = { nameCount: 16_384, firstBuckets: 4, maxBuckets: 64 }
 
 /** Returns how many entries of a table of this size are read at once. 256 large values can be all of a container's memory. */
@@ -50,7 +50,7 @@ export class Cursor {
   readonly #order: (paths: string[]) => string[]
   readonly #prefix: string
   readonly #isWhole: boolean
-  #listedAtOnce = listing.firstBuckets
+  #listedAtOnce: number
   /** The buckets that are not listed yet. */
   #buckets: string[] | undefined
   /** The entries that are listed, and not read yet. */
@@ -59,6 +59,7 @@ export class Cursor {
   constructor(layout: Layout, options: CursorOptions) {
     const { start = 0, order = (paths: string[]) => paths, prefix = '', isWhole = false } = options
     this.#isWhole = isWhole
+    this.#listedAtOnce = isWhole ? listing.firstBuckets : 1
     this.#layout = layout
     this.#start = start
     this.#order = order
@@ -87,7 +88,7 @@ export class Cursor {
       this.#buckets = [...all.splice(Math.floor(this.#start * all.length)), ...all]
     }
     while (this.#paths.length < chunkSize && this.#buckets.length > 0) {
-      await this.#list(session, this.#buckets)
+      await this.#list(session, this.#buckets, this.#isWhole ? listing.nameCount : chunkSize)
       // A rare prefix never fills a chunk, and one step must not take as long as the whole table.
       if (prefix !== '') break
     }
@@ -109,7 +110,7 @@ export class Cursor {
   }
 
   /** Lists the first of `buckets`, and then removes them from that array. */
-  async #list(session: Session, buckets: string[]): Promise<void> {
+  async #list(session: Session, buckets: string[], nameCount: number): Promise<void> {
     const prefix = this.#prefix
     let longest = 1
     const pathsIn = async (bucket: string): Promise<string[]> => {
@@ -118,11 +119,11 @@ export class Cursor {
       const candidates = names.filter((name) => name.startsWith(prefix) || isDigest(name))
       return this.#order(candidates.map((name) => `${bucket}/${name}`))
     }
-    const count = this.#isWhole ? this.#listedAtOnce : 1
+    const count = this.#listedAtOnce
     const listed = await Promise.all(buckets.slice(0, count).map(pathsIn))
     this.#paths = this.#paths.concat(...listed)
     buckets.splice(0, count)
-    this.#listedAtOnce = Math.min(Math.ceil(listing.nameCount / longest), listing.maxBuckets)
+    this.#listedAtOnce = Math.min(Math.ceil(nameCount / longest), listing.maxBuckets)
   }
 }
 
