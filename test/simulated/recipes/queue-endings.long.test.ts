@@ -299,7 +299,7 @@ describe('while the shared storage is down', () => {
     expect(await mails.get(id)).toBeUndefined()
   })
 
-  test('add rejects within 10 s, and repeating it with its id adds one job', async () => {
+  test('add rejects after 10 s, and repeating it with its id adds one job', async () => {
     const shop = await newShop({ peers: 2, bucket: true })
     const mails = await shop.queue(1)
     await mails.add('ada')
