@@ -197,6 +197,7 @@ export const timedCalls: Calls = {
     members: (app, call) => app.members(call),
     discover: (app, call) => app.discover(call),
     stores: (app, call) => app.stores(call),
+    queues: (app, call) => app.queues(call),
     barrier: (app, call) => app.barrier('b', 100, call),
     'barrier that opens': (app, call) => app.barrier('b', 1, call),
     cache: (app, call) => app.cache('/shop/maps', call),
