@@ -9,6 +9,8 @@ import { textOf } from '../format/stored-json.ts'
 export const parcelsPerRead = 128
 /** Reading this many parcels takes some milliseconds. */
 const parcelsPerTurn = 1_024
+/** The scans in flight. One after the other, the round trips of 64 would delay each start of a worker. */
+const scanCount = 8
 
 /** Parcels by name. `undefined` stands for one that does not exist. */
 export type Parcels = Map<string, Parcel | undefined>
@@ -49,22 +51,26 @@ export async function readIds(
   return places
 }
 
-/** Calls back with every parcel, bucket by bucket. That is no snapshot, but it misses no parcel that exists all the while. */
+/** Calls back with every parcel, in no order. That is no snapshot, but it misses no parcel that exists all the while. */
 export async function forEachParcel(
   source: ZnodeSource,
   layout: QueueLayout,
   { clock, signal }: { readonly clock: Clock; readonly signal?: AbortSignal | undefined },
   onParcel: (parcel: Parcel) => void,
 ): Promise<void> {
+  const { buckets } = layout
   let count = 0
-  for (const bucket of layout.buckets) {
-    for await (const znode of source.scan(bucket, { depth: 'children', signal })) {
-      const name = layout.parcelAt(znode.path)
-      if (name === undefined) continue
-      onParcel(parseParcel(name, znode.path, znode))
-      if ((count += 1) % parcelsPerTurn === 0) await yieldToEventLoop(clock)
+  const scanRest = async (): Promise<void> => {
+    for (let bucket = buckets.pop(); bucket !== undefined; bucket = buckets.pop()) {
+      for await (const znode of source.scan(bucket, { depth: 'children', signal })) {
+        const name = layout.parcelAt(znode.path)
+        if (name === undefined) continue
+        onParcel(parseParcel(name, znode.path, znode))
+        if ((count += 1) % parcelsPerTurn === 0) await yieldToEventLoop(clock)
+      }
     }
   }
+  await Promise.all(Array.from({ length: scanCount }, scanRest))
 }
 
 /** Reads from a peer in this thread never yield. A virtual clock has no event loop that could starve. */
