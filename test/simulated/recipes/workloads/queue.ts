@@ -256,6 +256,12 @@ async function checkEnds({ run, model }: World, queue: Joined['queue']): Promise
   const clearedCount = await queue.clear({ state: 'failed' })
   run.require(clearedCount === failed.size, `${failed.size} jobs have failed, not ${clearedCount}`)
   await queue.clear({ state: 'done' })
+  // A job that was removed from a dead worker stays stored until another worker has noticed that death.
+  queue.work(({ data }) => {
+    run.require(false, `job ${data} does not run after the queue has drained`)
+    return 0
+  })
+  await run.clock.sleep(25_000)
   const { bytes } = await queue.counts()
   run.require(bytes === 0, `an empty queue has 0 bytes, not ${bytes}`)
 }
