@@ -5,6 +5,7 @@
 import { CoordinationError, type ReadResult, type Session } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { asNotice } from '../support/application-callbacks.ts'
+import { findEach } from '../support/calls/find-each.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
 import { ensureZnode, retry, type Dependencies } from '../support/writes/retry.ts'
 import type { LastSample } from '../table/last-sample.ts'
@@ -108,7 +109,10 @@ export class QueueState {
     const dependencies = this.dependenciesIn(session)
     const change = async (): Promise<void> => {
       for (;;) {
-        const [found, used] = await session.findAll([root, usage], { read: 'linearizable', signal })
+        const [found, used] = await findEach(session, [root, usage], {
+          read: 'linearizable',
+          signal,
+        })
         if (isSetUp(found)) {
           this.onRead(root, found)
           if (used !== undefined) this.onRead(usage, used)

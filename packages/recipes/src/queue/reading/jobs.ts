@@ -1,6 +1,7 @@
 /** Reads single jobs, and pages of jobs. */
 import { Buffer } from 'node:buffer'
 import type { Session } from '@conclave/core'
+import { findEach } from '../../support/calls/find-each.ts'
 import type { Clock } from '../../support/clock.ts'
 import { unpackValue } from '../../support/encoding/message-pack.ts'
 import { ignoring } from '../../support/error-codes.ts'
@@ -64,7 +65,7 @@ export async function getJob(reading: Reading, id: string): Promise<StoredJob | 
     if (found === undefined || listed === undefined) return undefined
     const { place, parcel, job } = found
     const paths = [dataPathOf(layout, place, job), layout.attachment(place, 'result')]
-    const [data, result] = await session.findAll(paths, { signal })
+    const [data, result] = await findEach(session, paths, { signal })
     const isResultGone = job.resultBytes !== undefined && result === undefined
     if (data !== undefined && !isResultGone) {
       const value = job.state === 'done' && result ? unpackValue(result.data) : undefined

@@ -1,5 +1,6 @@
 /** Reads parcels, and the jobs that ids name. */
 import type { ReadOptions, Session, ZnodeSource } from '@conclave/core'
+import { findEach } from '../../support/calls/find-each.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
 import { parseParcel, type Job, type Parcel } from '../format/parcel.ts'
@@ -26,7 +27,7 @@ export async function readParcels(
   for (let from = 0; from < unique.length; from += parcelsPerRead) {
     const some = unique.slice(from, from + parcelsPerRead)
     const paths = some.map((name) => layout.parcel(name))
-    const found = await session.findAll(paths, options)
+    const found = await findEach(session, paths, options)
     for (const [at, name] of some.entries())
       parcels.set(name, found[at] && parseParcel(name, paths[at] as string, found[at]))
   }
@@ -43,7 +44,7 @@ export async function readIds(
   const places = new Map<string, JobPlace>()
   if (ids.length === 0) return places
   const paths = ids.map((id) => layout.id(id))
-  const found = await session.findAll(paths, options)
+  const found = await findEach(session, paths, options)
   for (const [at, id] of ids.entries()) {
     const place = found[at] && parsePlace(textOf(found[at].data))
     if (place !== undefined) places.set(id, place)

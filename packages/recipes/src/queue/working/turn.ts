@@ -1,6 +1,7 @@
 /** A worker's part of one transaction: the ends of its jobs, their progress, the upkeep, and new claims. */
 import { Buffer } from 'node:buffer'
 import type { ReadResult, Session, Stat, Transaction } from '@conclave/core'
+import { findEach } from '../../support/calls/find-each.ts'
 import { packValue } from '../../support/encoding/message-pack.ts'
 import { destinationOf, type WorkerRules } from '../arguments.ts'
 import type { JobPlace } from '../format/layout.ts'
@@ -115,7 +116,7 @@ export class WorkerTurn implements Turn {
     if (unread.length === 0) return
     // The read goes ahead of the commit, in the same round trip.
     const paths = [...new Set(unread.map(({ place, job }) => dataPathOf(state.layout, place, job)))]
-    this.#data = this.#session.findAll(paths).then(
+    this.#data = findEach(this.#session, paths).then(
       (found) => new Map(paths.map((path, at) => [path, found[at]])),
       () => new Map(),
     )
