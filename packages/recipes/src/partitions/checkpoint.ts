@@ -12,6 +12,7 @@ import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 import { childPath, show } from '@conclave/core/internal'
 import { isOutcomeUnknown } from '../support/error-codes.ts'
+import { findEach } from '../support/calls/find-each.ts'
 import { decodeJson, encodeJson, type JsonValue } from '../support/encoding/json-text.ts'
 import type { Owner } from '../support/ownership/owner.ts'
 import { ensureZnode, isConflict, retry, type Dependencies } from '../support/writes/retry.ts'
@@ -46,7 +47,7 @@ export class CheckpointZnode {
   async read(): Promise<unknown> {
     const path = this.#path
     const { signal } = this.#owner
-    const znodes = await this.#dependencies.session.findAll([path, this.#exactPath], { signal })
+    const znodes = await findEach(this.#dependencies.session, [path, this.#exactPath], { signal })
     const [text = '', child = ''] = znodes.map((znode) => new TextDecoder().decode(znode?.data))
     const [digest, exact] = child.split(' ')
     this.#hasExact = child !== ''
