@@ -75,7 +75,7 @@ export class PeerDirectory {
   async assertRunning(): Promise<void> {
     if (await this.isRunning()) return
     throw new NotRunning(
-      `No peer answers in ${this.dir}: start it. Only commands that read data also work with a stopped one.`,
+      `No peer answers in ${this.dir}: start it. This command needs a running one.`,
     )
   }
 

@@ -44,7 +44,7 @@ export interface Queue<Data = unknown, Result = unknown> extends QueueControl<Da
   addAll(jobs: readonly NewJob<Data>[], call?: Call): Promise<AddedJob[]>
   /**
    * Adds a job, and waits for its result, through all retries. Rejects with `JOB_FAILED` if the job fails, and with
-   * `NO_NODE` if it is removed. `signal` and `timeoutMs` end the wait, and not the job. The job is kept for at least a minute.
+   * `NO_NODE` if it is removed. `signal` and `timeoutMs` end the wait, and not the job.
    */
   run(data: Data, options?: AddOptions): Promise<Result>
   /**
@@ -66,7 +66,7 @@ export function queueOf<Data, Result>(
   return {
     name,
     ...controlOf(link),
-    add: (data, given) => producer.add(data, given),
+    add: (...given) => producer.add(...given),
     addAll: (jobs, call) => producer.addAll(jobs, call),
     run: (data, given) => producer.run(data, given) as Promise<Result>,
     work: (fn, given) => beginWork(reconnecting, link, fn as (job: QueueJob) => unknown, given),

@@ -16,6 +16,7 @@ import { checkRules, type RetryOptions } from '../jobs/runs/run-rules.ts'
 import type { Destination } from '../support/encoding/plain-data.ts'
 import { packValue } from '../support/encoding/message-pack.ts'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../support/ownership/attempt.ts'
+import { refuseBullMqOptions } from './bullmq-habits.ts'
 import type { JobTerms, RetryRules } from './format/parcel.ts'
 import { limitKeys } from './format/settings.ts'
 import type { AddOptions, QueueJobState, QueueLimits, QueueRate, WorkerOptions } from './types.ts'
@@ -49,8 +50,6 @@ export interface CheckedJob {
   readonly priority: number
   readonly replaces: boolean
   readonly terms: JobTerms
-  /** True for `run`, which needs the result also if the job with its id is there already. */
-  readonly isAwaited?: boolean
 }
 
 /** `WorkerOptions` with their defaults. */
@@ -66,6 +65,7 @@ export function destinationOf(what: string): Destination {
 
 /** Checks the options of a queue, and returns those that are given. Throws `BAD_OPTION`. */
 export function checkLimits(options: QueueLimits | undefined, what: string): QueueLimits {
+  refuseBullMqOptions(options)
   checkOptions(options, limitKeys, what)
   const { maxBytes, maxRunning, rate } = options ?? {}
   if (maxBytes !== undefined) integerOption(maxBytes, 'maxBytes', bounds.maxBytes)
@@ -101,6 +101,7 @@ export function withoutOwnId(options: AddOptions): AddOptions {
 
 /** Throws `BAD_OPTION`. */
 export function checkWorkerOptions(options: WorkerOptions | undefined, what: string): WorkerRules {
+  refuseBullMqOptions(options)
   checkOptions(options, ['concurrency', 'retry', ...timeLimitKeys], what)
   const { concurrency = 10, retry = { attempts: 15 } } = options ?? {}
   return {
@@ -129,6 +130,7 @@ function checkRate(rate: QueueRate): QueueRate {
       rate,
       'expected false, or an object such as { limit: 10, windowMs: 1000 }',
     )
+  refuseBullMqOptions(rate, 'rate.')
   refuseUnknownKeys(rate, ['limit', 'windowMs'], 'rate.')
   return {
     limit: integerOption(rate.limit, 'rate.limit', bounds.rate),
@@ -139,14 +141,15 @@ function checkRate(rate: QueueRate): QueueRate {
 function checkRetry(retry: RetryOptions): RetryRules {
   if (!isRecord(retry))
     throw badOption('retry', retry, 'expected an object such as { attempts: 3 }')
+  refuseBullMqOptions(retry, 'retry.')
   const { attempts, backoffMs, maxBackoffMs } = checkRules({ retry })
   return { attempts, backoffMs, maxBackoffMs }
 }
 
 /** An id or a key can be personal data, so no error shows one. */
 function checkName(name: unknown, option: string): string {
-  if (typeof name !== 'string' || name === '')
-    throw badSecretOption(option, name, 'expected a string with at least one character')
+  if (name === '') throw badOption(option, name, 'expected at least one character')
+  if (typeof name !== 'string') throw badSecretOption(option, name, 'expected a string')
   if (Buffer.byteLength(name) <= maxNameBytes) return name
   const message = `option ${option} has ${Buffer.byteLength(name)} bytes, and the limit is ${maxNameBytes}: use its hash`
   throw new CoordinationError('LIMIT_EXCEEDED', message)

@@ -4,7 +4,7 @@
  *     waiting → running → done, failed, or waiting again
  */
 import type { RecordedError } from '../jobs/runs/run-record.ts'
-import type { Job, RetryRules } from './format/parcel.ts'
+import { keepsResult, type Job, type RetryRules } from './format/parcel.ts'
 
 /** From this many deaths on, a job is a *suspect*: it waits, and no process runs two suspects at a time. */
 const suspicion = { deathCount: 2, waitMs: 5 * 60_000 }
@@ -46,7 +46,7 @@ export function backoffMsOf(attempt: number, rules: RetryRules, fraction: number
 /** Applies the end that the worker of the job's last claim reports, even after that worker was taken for dead. */
 export function ended(job: Job, end: End, nowMs: number): Job | undefined {
   if (job.fate !== undefined) return undefined
-  if (end.type === 'done' && job.keepMs === undefined) return undefined
+  if (end.type === 'done' && !keepsResult(job)) return undefined
   const isLate = job.state !== 'running'
   const deaths = (job.deaths ?? 0) - Number(isLate) || undefined
   const idle: Job = { ...job, state: undefined, worker: undefined, isLast: undefined, deaths }

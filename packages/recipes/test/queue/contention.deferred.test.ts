@@ -2,13 +2,18 @@ import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
+import { seededEntropy } from '../seeded-entropy.ts'
 
 test('a worker that commits without a pause keeps no other from adding, or from giving back its share of maxRunning', async () => {
   await using group = await ensemble({ peers: 3, seed: 1 })
   const counts = [0, 0, 0]
   const errors: unknown[] = []
   const options = { clock: group.clock, onError: (error: unknown) => errors.push(error) }
-  const apps = await Promise.all([1, 2, 3].map((id) => join(group.peer(id), '/shop', options)))
+  const apps = await Promise.all(
+    [1, 2, 3].map((id) =>
+      join(group.peer(id), '/shop', { ...options, entropy: seededEntropy(id) }),
+    ),
+  )
   const queues = apps.map((app) => app.queue('q', { maxRunning: 3 }))
   await queues[0]!.addAll(Array.from({ length: 1_000 }, (_, data) => ({ data })))
   for (const [at, queue] of queues.entries())

@@ -337,8 +337,48 @@ describe('run()', () => {
     await queue.remove('a')
     expect(await outcomes).toMatchObject([
       { reason: { code: 'NO_NODE' } },
-      { reason: { code: 'TIMEOUT', outcome: 'unknown' } },
+      {
+        reason: { code: 'TIMEOUT', message: expect.stringContaining('is stored, and still runs') },
+      },
     ])
     expect(await queue.counts()).toMatchObject({ waiting: 1 })
+  })
+
+  test('frees the id of a job that is done, unless that has keepMs', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const queue = (await memberOf(group)).app.queue<number, number>('q')
+    queue.work(({ data }) => 2 * data)
+    expect(await queue.run(1, { id: 'a' })).toBe(2)
+    expect(await queue.get('a')).toBeUndefined()
+    expect(await queue.run(50, { id: 'a', keepMs: 5_000 })).toBe(100)
+    expect(await queue.run(7, { id: 'a' })).toBe(100)
+    expect(await queue.counts()).toMatchObject({ ...none, done: 1 })
+    await group.advance(6_000)
+    expect(await queue.add(7, { id: 'a' })).toEqual({ id: 'a', isNew: true })
+    await group.advance(61_000)
+    expect(await queue.counts()).toMatchObject({ ...none, bytes: 0 })
+  })
+
+  test('rejects if the job returns what it should throw', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const queue = (await memberOf(group)).app.queue('q')
+    let callCount = 0
+    queue.work(({ later, fatal }) => ((callCount += 1) === 1 ? later(10) : fatal('no address')))
+    await expect(queue.run(1)).rejects.toMatchObject({ code: 'JOB_FAILED' })
+    expect(callCount).toBe(2)
+  })
+})
+
+describe('a call that was written for BullMQ', () => {
+  test.each([
+    [['welcome', { to: 'ada' }], 'a job has no name'],
+    [['welcome', {}, { delay: 5 }], 'a job has no name'],
+    [['welcome', { attempts: 3 }], 'write retry: { attempts }'],
+    [[{}, { retry: { attempts: 3, delay: 5 } }], 'write retry.backoffMs'],
+  ])('add(%j) names the remedy', async (given, remedy) => {
+    await using group = await ensemble({ peers: 1 })
+    const queue = (await memberOf(group)).app.queue('q')
+    await expect(queue.add(...(given as [unknown]))).rejects.toThrow(remedy)
+    expect(await queue.counts()).toMatchObject(none)
   })
 })

@@ -77,7 +77,7 @@ function reasonOf({ lateMs, lastRunMs }: MissedTimes, maxLateMs: number): string
     return `its last run was for the later time ${iso(lastRunMs)}; call runNow() or set a later time, and compare the clocks of the processes`
   }
   return lateMs === undefined
-    ? "the next time came first, because no process was there or had room for it, or there was no quorum; set missed to 'all' if each time must run"
+    ? "the next time came first, because no process was there or had room for it, or there was no quorum or no shared storage; set missed to 'all' if each time must run"
     : `it is ${String(Math.round(lateMs))} ms late, more than ${String(maxLateMs)} (maxLateMs); call runNow(), raise that, or set missed to 'once'`
 }
 

@@ -158,6 +158,6 @@ async function saveClaim(
 /** Returns the error for a run that was interrupted, and that no attempt follows. */
 export function lossError(subject: string, stored: StoredRun, cause?: unknown): CoordinationError {
   const plannedAt = new Date(stored.requestedMs ?? stored.plannedMs ?? 0).toISOString()
-  const message = `${subject} ${describeFailure(stored)}: its work for ${plannedAt} may be incomplete; call runNow(), set retry, or give the shutdown a longer graceMs`
+  const message = `${subject} ${describeFailure(stored)}: its work for ${plannedAt} may be incomplete, because that process has died, lost its session or shut down; call runNow() or set retry, and give a shutdown a longer graceMs`
   return new CoordinationError('ABORTED', message, { cause, outcome: 'unknown' })
 }

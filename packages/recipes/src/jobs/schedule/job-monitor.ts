@@ -200,10 +200,10 @@ export class JobMonitor {
     const retryMs = (this.#seen && retryMsOf(this.#seen)) ?? -Infinity
     const reason =
       state === 'running'
-        ? `the run that began in ${by} at ${iso(startedMs)} has not ended, as far as this process knows; set maxRunMs, give its calls a timeout, or restart that process`
+        ? `the run that began in ${by} at ${iso(startedMs)} has not ended, as far as this process knows; set maxRunMs, give its calls a timeout, or restart that process. If all replicas have crashed, that run ends by itself within 90 s`
         : retryMs > this.#job.clock.now()
           ? `an earlier run has its next attempt at ${iso(retryMs)}; call runNow(), or lower retry.maxBackoffMs`
-          : 'this process cannot use the ensemble; check that it has a session and the ensemble a quorum'
+          : 'this process cannot use the ensemble; check that its shared storage is up, and that it has a quorum'
     const message = `the job at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${reason}`
     return new CoordinationError('TIMEOUT', message, { path })
   }

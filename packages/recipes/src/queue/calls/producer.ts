@@ -11,19 +11,18 @@ import {
 import { remainingLimits } from '../../support/calls/deadline.ts'
 import type { Destination } from '../../support/encoding/plain-data.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { orUnknown } from '../../support/writes/unknown-outcome.ts'
+import { orAborted } from '../../support/abort-signals.ts'
 import { checkJob, destinationOf, jobKeys, withoutOwnId, type CheckedJob } from '../arguments.ts'
 import { readIn } from './queue-control.ts'
 import type { QueueLink } from './queue-link.ts'
 import { resultOf } from './result.ts'
 import type { AddAllError, AddedJob, AddOptions, NewJob } from '../types.ts'
+import { refuseBullMqOptions, refuseJobName } from '../bullmq-habits.ts'
 import { addJobs, type PlacedJob } from '../writing/changes.ts'
 import { batchLimits } from '../writing/writer.ts'
 
 const addKeys = [...jobKeys, ...callKeys]
 const newJobKeys = ['data', ...jobKeys]
-/** How long `run` keeps a result, so that it can read it after a lost session. */
-const runKeepMs = 60_000
 const noOptions: AddOptions = {}
 
 export class Producer {
@@ -39,7 +38,8 @@ export class Producer {
     this.#destination = destinationOf(`the data for ${this.#what}`)
   }
 
-  async add(data: unknown, options: AddOptions | undefined): Promise<AddedJob> {
+  async add(data: unknown, options?: AddOptions, surplus?: unknown): Promise<AddedJob> {
+    refuseJobName(this.#adding, [data, options, surplus], addKeys)
     const job = this.#check(this.#adding, data, options)
     const { id, isNew } = await this.#addOne(this.#adding, job, options)
     return { id, isNew }
@@ -70,20 +70,30 @@ export class Producer {
     const [link, what] = [this.#link, `run() of ${this.#what}`]
     const { sessions } = link.state.host
     const job = this.#check(what, data, options)
-    const terms = { ...job.terms, keepMs: Math.max(job.terms.keepMs ?? 0, runKeepMs) }
+    const terms = { ...job.terms, isAwaited: true } as const
     const call = { signal: options?.signal, timeoutMs: options?.timeoutMs }
     const limits = remainingLimits(call, sessions.clock)
-    const added = await this.#addOne(what, { ...job, terms, isAwaited: true }, call)
-    return sessions.during(what, limits(), (signal) =>
-      orUnknown(
-        `job ${added.id} of ${this.#what}`,
-        readIn(link, signal, (reading) => resultOf(reading, this.#what, added)),
-        signal,
-      ),
-    )
+    const added = await this.#addOne(what, { ...job, terms }, call)
+    return sessions.during(what, limits(), (signal) => {
+      const result = readIn(link, signal, (reading) => resultOf(reading, this.#what, added))
+      return orAborted(result, signal).catch((error: unknown) => {
+        if (!signal.aborted) throw error
+        const cause: unknown = signal.reason
+        const why =
+          codeOf(cause) === 'TIMEOUT'
+            ? `after ${String(call.timeoutMs)} ms`
+            : `(${messageOf(cause)})`
+        const message = `${what} has stopped waiting ${why}, but job ${added.id} is stored, and still runs: do not add it again`
+        throw new CoordinationError(codeOf(cause) ?? 'ABORTED', message, {
+          cause,
+          outcome: 'unknown',
+        })
+      })
+    })
   }
 
   #check(what: string, data: unknown, options: AddOptions | undefined): CheckedJob {
+    refuseBullMqOptions(options)
     checkCallOptions(options, addKeys)
     this.#link.checkMemory(what)
     return checkJob(data, withoutOwnId(options ?? noOptions), this.#destination)
@@ -99,6 +109,7 @@ export class Producer {
       try {
         if (!isRecord(job) || !('data' in job))
           throw new CoordinationError('BAD_ARGUMENT', 'it has no field data: write { data }')
+        refuseBullMqOptions(job)
         refuseUnknownKeys({ ...job }, newJobKeys)
         return checkJob(job.data, job, this.#destination)
       } catch (cause) {

@@ -11,6 +11,8 @@ export const parcelLimits = { jobCount: 32, dataBytes: 8_192 }
 /** What a job counts against `maxBytes`, beside its values: about the memory of its znodes if it is alone in them. */
 export const jobOverheadBytes = 600
 export const keepFailedMs = 14 * 24 * 3_600_000
+/** How long the result of an awaited job is stored, so that `run` can read it after a lost session. */
+const keepAwaitedMs = 60_000
 
 /**
  * - `waiting`: it is due, and waits for a worker, a limit, or an earlier job of its key.
@@ -35,6 +37,8 @@ export interface JobTerms {
   /** Counts from the creation of the parcel, so that a producer needs no clock. */
   readonly delayMs?: number | undefined
   readonly keepMs?: number | undefined
+  /** True if a call of `run` waits for its result. Beyond `keepMs`, nobody else sees that. */
+  readonly isAwaited?: true | undefined
   readonly retry?: RetryRules | undefined
   /** The place of a running job that this one has replaced. This one waits until that is gone. */
   readonly after?: string | undefined
@@ -121,13 +125,21 @@ export function isDelayed(job: Job, createdMs: number, nowMs: number): boolean {
 }
 
 /** Returns when a finished job is deleted; `Infinity` for another. */
-export function expiryOf({ state, endedMs = Infinity, keepMs = 0 }: Job): number {
-  return endedMs + (state === 'failed' ? keepFailedMs : keepMs)
+export function expiryOf({ state, endedMs = Infinity, keepMs = 0, isAwaited }: Job): number {
+  if (state === 'failed') return endedMs + keepFailedMs
+  return endedMs + Math.max(keepMs, isAwaited === true ? keepAwaitedMs : 0)
+}
+
+/** Returns true if the job stays stored when it is done. */
+export function keepsResult({ keepMs, isAwaited, fate }: Job): boolean {
+  return fate === undefined && (keepMs !== undefined || isAwaited === true)
 }
 
 /** Returns the state that callers see; `undefined` for a job that only waits for its deletion. */
 export function stateOf(job: Job, createdMs: number, nowMs: number): QueueJobState | undefined {
-  if (job.fate === 'removed' || (job.state === 'done' && expiryOf(job) <= nowMs)) return undefined
+  const { endedMs = 0, keepMs = -Infinity } = job
+  if (job.fate === 'removed' || (job.state === 'done' && endedMs + keepMs <= nowMs))
+    return undefined
   return job.state ?? (isDelayed(job, createdMs, nowMs) ? 'delayed' : 'waiting')
 }
 

@@ -58,6 +58,7 @@ export async function runJob(claim: Claim, context: RunContext): Promise<End> {
   signal.onRelease(() => (hasAborted = true))
   const ending = await attempt(supervisor, invocation, async () => {
     claim.value = await context.fn(new RunningJob(id, claim, signal, context))
+    if (claim.value instanceof Fatal || claim.value instanceof Later) throw claim.value
     // A function that has blocked the event loop returns before its signal has had a chance to abort.
     couldStopEarly = (hasAborted && signal.isExposed) || binding.hasRefused
   })

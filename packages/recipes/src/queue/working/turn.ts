@@ -5,7 +5,7 @@ import { findEach } from '../../support/calls/find-each.ts'
 import { packValue } from '../../support/encoding/message-pack.ts'
 import { destinationOf, type WorkerRules } from '../arguments.ts'
 import type { JobPlace } from '../format/layout.ts'
-import type { Job } from '../format/parcel.ts'
+import { keepsResult, type Job } from '../format/parcel.ts'
 import { isThrottled } from '../format/settings.ts'
 import { formatUsage, roomOf, type Usage } from '../format/usage.ts'
 import type { QueueState } from '../queue-state.ts'
@@ -158,7 +158,7 @@ export class WorkerTurn implements Turn {
     const draft = this.#draft
     const job = this.#jobOf(claim)
     if (job === undefined) return true
-    const isKept = end.type === 'done' && job.keepMs !== undefined && job.fate === undefined
+    const isKept = end.type === 'done' && keepsResult(job)
     const { result, error } = isKept ? this.#encodeResult(claim) : noResult
     if (!draft.hasRoomFor(result?.length ?? 0)) return false
     if (result !== undefined) draft.attach(claim.place, 'result', result)

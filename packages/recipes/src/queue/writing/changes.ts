@@ -62,12 +62,12 @@ export function addJobs(adds: readonly CheckedJob[]): Change<Admitted> {
 /** Returns the size that the job needs if the queue is too full for it. */
 function addJob(draft: Draft, job: CheckedJob, context: ChangeContext): PlacedJob | number {
   const { data, priority, terms } = job
-  const { id, keepMs = 0 } = terms
+  const { id, isAwaited } = terms
   const found = id === undefined ? undefined : foundAt(draft, draft.holderOf(id))
   const isTaken = found?.state !== undefined && found.state !== 'failed'
   if (id !== undefined && isTaken && !job.replaces) {
-    if (job.isAwaited === true && (found.job.keepMs ?? 0) < keepMs)
-      draft.put(found.place, { ...found.job, keepMs })
+    if (isAwaited === true && found.job.isAwaited !== true)
+      draft.put(found.place, { ...found.job, isAwaited })
     return { id, isNew: false, place: found.place }
   }
   const bytes = data.length + weightOf(terms)
@@ -78,11 +78,14 @@ function addJob(draft: Draft, job: CheckedJob, context: ChangeContext): PlacedJo
 
 /** Takes the id from its holder, and returns the terms of the job that follows it. */
 function takeOver(draft: Draft, { place, job, state }: Found, terms: JobTerms): JobTerms {
-  draft.put(place, state === 'failed' ? { ...job, id: undefined } : discarded(job, 'replaced'))
+  // A call of `run` may not have read the result yet, and must not get that of the next job.
+  const isUnread = job.state === 'done' && job.isAwaited === true
+  if (state === 'failed') draft.put(place, { ...job, id: undefined })
+  else if (isUnread) draft.put(place, { ...job, id: undefined, keepMs: undefined })
+  else draft.put(place, discarded(job, 'replaced'))
   if (state === undefined || state === 'failed' || state === 'done') return terms
-  // A call of `run` may wait for the result.
-  const keepMs = Math.max(job.keepMs ?? 0, terms.keepMs ?? 0) || undefined
-  return { ...terms, keepMs, after: state === 'running' ? formatPlace(place) : job.after }
+  const after = state === 'running' ? formatPlace(place) : job.after
+  return { ...terms, isAwaited: terms.isAwaited ?? job.isAwaited, after }
 }
 
 function fullError(draft: Draft, jobBytes: number, context: ChangeContext): CoordinationError {

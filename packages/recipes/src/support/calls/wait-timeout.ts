@@ -19,7 +19,8 @@ export interface WaitTimeout extends CoordinationError {
 export const noQuorum = 'the ensemble has no quorum, or this process cannot reach it'
 
 /** A replica names the cause once its writes have paused for some seconds. */
-const seeLogs = "If this lasts, the replicas' logs say why, in the warning CONCLAVE_PAUSED"
+const seeLogs =
+  "If this lasts, the replicas' logs say why, in CONCLAVE_PAUSED or CONCLAVE_BACKUP_FAILED"
 
 /** The call that has waited. */
 export interface Wait {
