@@ -20,7 +20,7 @@ test('a worker that commits without a pause keeps no other from adding, or from 
     queue.work(() => (counts[at]! += 1), { concurrency: 1 })
 
   const waitsMs: number[] = []
-  for (let round = 0; round < 5; round += 1) {
+  for (let round = 0; round < 10; round += 1) {
     for (const queue of queues) {
       const startMs = group.clock.now()
       await queue.add(0)

@@ -338,7 +338,10 @@ describe('run()', () => {
     expect(await outcomes).toMatchObject([
       { reason: { code: 'NO_NODE' } },
       {
-        reason: { code: 'TIMEOUT', message: expect.stringContaining('is stored, and still runs') },
+        reason: {
+          code: 'TIMEOUT',
+          message: expect.stringContaining('is stored, and still runs') as unknown,
+        },
       },
     ])
     expect(await queue.counts()).toMatchObject({ waiting: 1 })
