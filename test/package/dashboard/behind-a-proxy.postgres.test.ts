@@ -72,7 +72,8 @@ test('every link works, no page shows the id of a session, and a job can be paus
   const base = await serve(app)
   const sessionId = await (await fetch(`${base}/`)).text()
   const textOf = async (search: string) => (await fetch(`${base}/admin?part=main&${search}`)).text()
-  await expect.poll(() => textOf(''), { timeout: 10_000 }).toContain('sessions')
+  // Each poll counts against the rate limit.
+  await expect.poll(() => textOf(''), { interval: 500, timeout: 20_000 }).toContain('sessions')
   const links = [...(await textOf('')).matchAll(/href="\?([^"]*)"/g)].map(
     ([, search = '']) => search,
   )
