@@ -29,7 +29,7 @@ test('a worker that commits without a pause keeps no other from adding, or from 
     await group.advance(20)
   }
   expect(Math.max(...waitsMs)).toBeLessThan(100)
-  expect(Math.min(...counts)).toBeGreaterThan(5)
+  expect(Math.min(...counts)).toBeGreaterThan(10)
   expect(errors).toEqual([])
 })
 

@@ -340,6 +340,7 @@ describe('run()', () => {
       {
         reason: {
           code: 'TIMEOUT',
+          outcome: 'unknown',
           message: expect.stringContaining('is stored, and still runs') as unknown,
         },
       },
