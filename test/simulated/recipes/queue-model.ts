@@ -23,14 +23,20 @@ export interface Rules {
 export type Ending = 'returned' | 'threw' | 'fatal' | 'later' | 'stopped'
 
 export interface Attempt {
-  readonly job: QueueJob<number>
+  readonly job: QueueJob<JobData>
   readonly worker: object
   /** Aborts when the worker's session may be lost, and with it the record of this attempt's end. */
   readonly certain: AbortSignal
   ending?: Ending
 }
 
-/** One job. Its data is its `serial`. */
+/** The padding makes a parcel worth compacting. */
+export interface JobData {
+  readonly serial: number
+  readonly padding: string
+}
+
+/** One job. Its data has its `serial`. */
 export interface ModelJob {
   readonly serial: number
   readonly options: AddOptions
@@ -95,7 +101,7 @@ export class QueueModel {
   }
 
   onStarted(attempt: Attempt): void {
-    const job = this.jobs[attempt.job.data]!
+    const job = this.jobs[attempt.job.data.serial]!
     this.#require(job, job.fate !== 'refused', 'does not run if its add was refused')
     const isDue = job.isHurried === true || this.#run.clock.now() >= job.dueMs - slackMs
     this.#require(job, isDue, 'does not start before its delay is over')

@@ -1,6 +1,8 @@
 import type { AddAllError, Queue } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { QueueLayout } from '../../src/queue/format/layout.ts'
+import { formatParcel, keepFailedMs } from '../../src/queue/format/parcel.ts'
 import { memberOf } from '../members-of.ts'
 
 /** Encodes to 200 bytes. */
@@ -151,18 +153,30 @@ describe('a queue reports', () => {
     await group.advance(100_000)
   })
 
-  test('the failed jobs that it drops, the oldest first, beyond a quarter of maxBytes', async () => {
+  test('the failed jobs that it drops after 14 days', async () => {
     await using group = await ensemble({ peers: 1 })
     const warnings = warningsOf('CONCLAVE_JOB_DROPPED')
-    const queue = (await memberOf(group)).app.queue('q', { maxBytes: 4 * 3 * 900 })
-    queue.work(({ fatal }) => Promise.reject(fatal(new Error('no'))))
-    for (const id of 'abcdef') {
-      await queue.add(data, { id })
-      await group.advance(100)
+    const { app } = await memberOf(group)
+    const [queue, session] = [app.queue('q'), await app.session()]
+    await queue.pause()
+    const layout = new QueueLayout('/shop/queues/q')
+    const store = async (parcel: string, id: string, leftMs: number): Promise<void> => {
+      const endedMs = group.clock.now() - keepFailedMs + leftMs
+      const error = { name: 'Error', message: 'no' }
+      const jobs = [{ at: 0, size: 1, id, state: 'failed' as const, endedMs, error }]
+      await session
+        .txn()
+        .create(layout.parcel(parcel), formatParcel({ priority: 0, bytes: 1, jobs }))
+        .create(layout.data(parcel), Uint8Array.of(1))
+        .create(layout.id(id), `${parcel}-0`)
+        .commit()
     }
-    await group.advance(60_000)
+    for (const [at, leftMs] of [1_000, 2_000, 3_000, 100_000].entries())
+      await store(String(at).padStart(20, '0'), 'abcd'[at]!, leftMs)
+    queue.work(() => undefined)
+    await group.advance(65_000)
     await new Promise(setImmediate)
-    expect((await queue.list()).jobs.map(({ id }) => id)).toEqual(['d', 'e', 'f'])
+    expect((await queue.list()).jobs.map(({ id }) => id)).toEqual(['d'])
     expect(warnings).toEqual([
       expect.stringMatching(/dropped 1 failed job\..* was a, with the error: no/),
       expect.stringMatching(/dropped 2 failed jobs\..* was c/),

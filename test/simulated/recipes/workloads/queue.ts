@@ -15,7 +15,14 @@ import {
   type QueueJob,
   type QueueJobState,
 } from 'conclave/recipes'
-import { QueueModel, type Attempt, type Ending, type ModelJob, type Rules } from '../queue-model.ts'
+import {
+  QueueModel,
+  type Attempt,
+  type Ending,
+  type JobData,
+  type ModelJob,
+  type Rules,
+} from '../queue-model.ts'
 import type { Member, Recipe, Run } from '../recipe.ts'
 
 const drainMs = 90_000
@@ -31,7 +38,7 @@ interface World {
 
 interface Joined {
   readonly app: App
-  readonly queue: Queue<number, number>
+  readonly queue: Queue<JobData, number>
   /** Ends the app as a crash does: it gets no further session, and its jobs never return. */
   readonly kill: () => Promise<void>
 }
@@ -97,17 +104,19 @@ async function joinAs(world: World, member: Member): Promise<Joined> {
   }
   const app = await join(connect, '/app', { clock, entropy, onError: ignore })
   const { maxRunning, rate, concurrency, attempts } = rules
-  const queue = app.queue<number, number>('jobs', { maxRunning, rate })
-  const perform = async (job: QueueJob<number>): Promise<number> => {
+  const queue = app.queue<JobData, number>('jobs', { maxRunning, rate })
+  const perform = async (job: QueueJob<JobData>): Promise<number> => {
     const attempt: Attempt = { job, worker: app, certain: session.certain() }
-    run.note(`member ${id} starts job ${job.data}, attempt ${job.attempt}, token ${job.token}`)
+    run.note(
+      `member ${id} starts job ${job.data.serial}, attempt ${job.attempt}, token ${job.token}`,
+    )
     model.onStarted(attempt)
     const ending = await act(member, job).catch((): Ending => 'stopped')
     if (isDead) await never()
     model.onEnded(attempt, ending)
-    run.note(`member ${id} ends job ${job.data}: ${attempt.ending}`)
+    run.note(`member ${id} ends job ${job.data.serial}: ${attempt.ending}`)
     job.signal.throwIfAborted()
-    if (ending === 'returned') return -job.data - 1
+    if (ending === 'returned') return -job.data.serial - 1
     if (ending === 'later') throw job.later(300)
     throw ending === 'fatal' ? job.fatal('it is hopeless') : new Error('it has failed')
   }
@@ -120,7 +129,7 @@ async function joinAs(world: World, member: Member): Promise<Joined> {
 }
 
 /** Most jobs take no time, so that workers claim ahead. A few outlast a session that is cut off. */
-async function act({ clock, random, quiet }: Member, job: QueueJob<number>): Promise<Ending> {
+async function act({ clock, random, quiet }: Member, job: QueueJob<JobData>): Promise<Ending> {
   if (random.chance(0.1)) job.progress('half')
   if (random.chance(0.03)) await job.update(job.data).catch(ignore)
   if (random.chance(0.3)) await clock.sleep(random.integer(1, 300), job.signal)
@@ -129,6 +138,10 @@ async function act({ clock, random, quiet }: Member, job: QueueJob<number>): Pro
   return random.chance(0.8)
     ? 'returned'
     : random.pick(['threw', 'threw', 'later', 'fatal'] as const)
+}
+
+function dataOf(serial: number): JobData {
+  return { serial, padding: ' '.repeat(400) }
 }
 
 function optionsOf({ random }: Member): AddOptions {
@@ -155,13 +168,15 @@ async function add(world: World, member: Member, queue: Joined['queue']): Promis
       replacing: () => [{ id: `latest of ${id}`, replace: true, delayMs: random.pick([0, 1_000]) }],
     }[kind](),
   )
-  const list = jobs.map(({ serial, options }) => ({ ...options, data: serial }))
+  const list = jobs.map(({ serial, options }) => ({ ...options, data: dataOf(serial) }))
   const [first] = jobs as [ModelJob]
-  run.note(`member ${id} adds ${JSON.stringify(list)}`)
+  run.note(
+    `member ${id} adds ${JSON.stringify(jobs.map(({ serial, options }) => ({ ...options, serial })))}`,
+  )
   try {
     const added = await (kind === 'several'
       ? queue.addAll(list)
-      : Promise.all([queue.add(first.serial, first.options)]))
+      : Promise.all([queue.add(dataOf(first.serial), first.options)]))
     for (const [at, job] of jobs.entries())
       Object.assign(job, { fate: 'stored', id: added[at]!.id })
   } catch (error) {
@@ -178,7 +193,7 @@ async function add(world: World, member: Member, queue: Joined['queue']): Promis
 async function addAgain(run: Run, job: ModelJob, queue: Joined['queue']): Promise<void> {
   const wasStored = job.fate === 'stored'
   job.fate = wasStored ? 'stored' : 'unknown'
-  const added = await queue.add(job.serial, job.options).catch(ignore)
+  const added = await queue.add(dataOf(job.serial), job.options).catch(ignore)
   if (added === undefined) return
   run.require(!(wasStored && added.isNew), `job ${job.serial} is added once`)
   Object.assign(job, { fate: 'stored', id: added.id, isHurried: true })
@@ -236,7 +251,7 @@ async function jobsIn(
     const page = await queue.list({ state, after, limit: 25 })
     for (const { id } of page.jobs) {
       const job = await queue.get(id)
-      if (job?.state === state) found.set(job.data, job)
+      if (job?.state === state) found.set(job.data.serial, job)
     }
     after = page.next
   } while (after !== undefined)
@@ -251,14 +266,14 @@ async function checkEnds({ run, model }: World, queue: Joined['queue']): Promise
       continue
     const kept = await queue.get(options.id!)
     run.require(kept?.result === -serial - 1, `job ${serial} is kept with its result`)
-    run.require(!(await queue.add(serial, options)).isNew, `job ${serial} keeps its id`)
+    run.require(!(await queue.add(dataOf(serial), options)).isNew, `job ${serial} keeps its id`)
   }
   const clearedCount = await queue.clear({ state: 'failed' })
   run.require(clearedCount === failed.size, `${failed.size} jobs have failed, not ${clearedCount}`)
   await queue.clear({ state: 'done' })
   // A job that was removed from a dead worker stays stored until another worker has noticed that death.
   queue.work(({ data }) => {
-    run.require(false, `job ${data} does not run after the queue has drained`)
+    run.require(false, `job ${data.serial} does not run after the queue has drained`)
     return 0
   })
   await run.clock.sleep(25_000)

@@ -74,7 +74,7 @@ export interface Job extends JobTerms {
 /** What the znode of a parcel holds. */
 export interface ParcelContent {
   readonly priority: number
-  /** The size of the data znode. It counts until the last job has gone. */
+  /** The size of the data znode. It counts until the last job has gone, or the parcel is compacted: then it is 0, and the znode is gone. */
   readonly bytes: number
   readonly jobs: readonly Job[]
 }

@@ -7,7 +7,6 @@ import type { QueueState } from '../queue-state.ts'
 import type { Claims } from './claims.ts'
 import type { ParcelIndex } from './parcel-index.ts'
 import type { Shift } from './shift.ts'
-import { failedPart } from './upkeep.ts'
 
 export interface WorkerFacts {
   readonly state: QueueState
@@ -20,14 +19,12 @@ export interface WorkerFacts {
 /** Returns the time until a turn has something to do, if nothing happens meanwhile. `progressMs` is a local time. */
 export function waitMsOf(facts: WorkerFacts, mayClaim: boolean, progressMs: number): number {
   const { state, claims, workerId, shift } = facts
-  const { clock, settings } = state
-  const { localMs } = clock
+  const { localMs } = state.clock
   if (claims.ended.length > 0) return 0
   const progressWaitMs = claims.progressed.size > 0 ? progressMs - localMs : Infinity
   if (shift?.index === undefined || shift.over.aborted) return progressWaitMs
   const { index, session } = shift
   if (correctedUsage(state, claims, workerId, shift) !== undefined) return 0
-  if (index.failedBytes > settings.value.maxBytes * failedPart) return 0
   index.advance()
   return Math.min(
     progressWaitMs,

@@ -15,7 +15,6 @@ import {
   isDelayed,
   isFinished,
   jobAt,
-  weightOf,
   type Job,
   type Parcel,
 } from '../format/parcel.ts'
@@ -45,9 +44,6 @@ interface Entry extends InLines<Entry> {
   /** When the next delayed job is due. */
   delayedMs: number
   expiryMs: number
-  /** When the oldest failed job ended, and the size that the failed ones keep. */
-  failedMs: number
-  failedBytes: number
 }
 
 /** Jobs of one parcel that may start. */
@@ -66,8 +62,6 @@ function startsBefore(a: Entry, b: Entry): boolean {
 }
 
 export class ParcelIndex {
-  /** The size that failed jobs keep. */
-  failedBytes = 0
   readonly #times: Times
   readonly #onClaimer: (worker: string) => void
   readonly #entries = new TransientMap<string, Entry>()
@@ -77,7 +71,6 @@ export class ParcelIndex {
   readonly #suspects = new Heap(startsBefore)
   readonly #delayed = new Heap<Entry>((a, b) => a.delayedMs < b.delayedMs)
   readonly #expiring = new Heap<Entry>((a, b) => a.expiryMs < b.expiryMs)
-  readonly #failed = new Heap<Entry>((a, b) => a.failedMs < b.failedMs)
   readonly #running = new TransientSet<Entry>()
   readonly #discarded = new TransientSet<Entry>()
   readonly #lines = new KeyLines<Entry>(isOlder)
@@ -186,19 +179,11 @@ export class ParcelIndex {
 
   /** Yields the parcels with a finished job whose time is up. */
   *expired(nowMs: number): Generator<Parcel> {
-    for (const { parcel, expiryMs } of inOrder(this.#expiring)) {
+    const heap = this.#expiring
+    const next = (): Entry | undefined => heap.first
+    for (const { parcel, expiryMs } of visit(next, () => heap)) {
       if (expiryMs > nowMs) return
       yield parcel
-    }
-  }
-
-  /** Yields the parcels with the oldest failed jobs, until the rest keep at most `maxBytes`. */
-  *failedBeyond(maxBytes: number): Generator<Parcel> {
-    let bytes = this.failedBytes
-    if (bytes <= maxBytes) return
-    for (const { parcel, failedBytes } of inOrder(this.#failed)) {
-      yield parcel
-      if ((bytes -= failedBytes) <= maxBytes) return
     }
   }
 
@@ -225,8 +210,6 @@ export class ParcelIndex {
       readySinceMs: 0,
       delayedMs: Infinity,
       expiryMs: Infinity,
-      failedMs: Infinity,
-      failedBytes: 0,
     }
     this.#entries.set(parcel.name, entry)
     return entry
@@ -292,22 +275,11 @@ export class ParcelIndex {
   }
 
   #noteFinished(entry: Entry): void {
-    let [expiryMs, failedMs, failedBytes] = [Infinity, Infinity, 0]
-    for (const job of entry.jobs) {
-      if (job.endedMs === undefined) continue
-      expiryMs = Math.min(expiryMs, expiryOf(job))
-      if (job.state !== 'failed') continue
-      failedMs = Math.min(failedMs, job.endedMs)
-      failedBytes += weightOf(job)
-    }
-    // One failed job keeps the data of all.
-    if (failedBytes > 0) failedBytes += entry.parcel.bytes
-    this.failedBytes += failedBytes - entry.failedBytes
+    let expiryMs = Infinity
+    for (const job of entry.jobs)
+      if (job.endedMs !== undefined) expiryMs = Math.min(expiryMs, expiryOf(job))
     entry.expiryMs = expiryMs
-    entry.failedMs = failedMs
-    entry.failedBytes = failedBytes
     this.#expiring.toggle(entry, expiryMs !== Infinity)
-    this.#failed.toggle(entry, failedBytes > 0)
   }
 
   #readyJobs(entry: Entry): Job[] {
@@ -361,13 +333,6 @@ function* visit(
   } finally {
     for (const entry of taken) heapOf(entry).set(entry)
   }
-}
-
-function inOrder(heap: Heap<Entry>): Generator<Entry> {
-  return visit(
-    () => heap.first,
-    () => heap,
-  )
 }
 
 function toggle(set: TransientSet<Entry>, entry: Entry, isIn: boolean): void {

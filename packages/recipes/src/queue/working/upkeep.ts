@@ -1,17 +1,15 @@
 /**
- * What any worker does for the whole queue: it frees the jobs of dead workers, and deletes finished jobs whose time or
- * room is up. Workers do not coordinate that. If two try at once, one meets a conflict, and finds nothing left to do.
+ * What any worker does for the whole queue: it frees the jobs of dead workers, and deletes finished jobs whose time
+ * is up. Workers do not coordinate that. If two try at once, one meets a conflict, and finds nothing left to do.
  */
 import { warn } from '@conclave/runtime'
-import { expiryOf, type Job, type Parcel } from '../format/parcel.ts'
+import { expiryOf, type Job } from '../format/parcel.ts'
 import type { JobPlace } from '../format/layout.ts'
 import { orphaned } from '../transitions.ts'
 import type { Draft } from '../writing/draft.ts'
 import type { ParcelIndex } from './parcel-index.ts'
 import { idOf } from './run-job.ts'
 
-/** Failed jobs may keep this part of `maxBytes`. */
-export const failedPart = 1 / 4
 /** After a warning, further drops are summed up for this long. */
 const reportEveryMs = 60_000
 
@@ -41,20 +39,17 @@ export function freeOrphans(
 }
 
 /** Returns the failed jobs among those that it deletes. */
-export function dropFinished(draft: Draft, index: ParcelIndex, maxBytes: number): Tended[] {
+export function dropExpired(draft: Draft, index: ParcelIndex): Tended[] {
   const dropped: Tended[] = []
-  const drop = (parcels: Iterable<Parcel>, isDue: (job: Job) => boolean): void => {
-    for (const { name } of parcels) {
-      if (!draft.hasRoomFor(0)) return
-      for (const job of draft.parcel(name)?.jobs.filter(isDue) ?? []) {
-        const place = { parcel: name, at: job.at }
-        draft.put(place, undefined)
-        if (job.state === 'failed') dropped.push({ place, job })
-      }
+  const isExpired = (job: Job): boolean => expiryOf(job) <= draft.nowMs
+  for (const { name } of index.expired(draft.nowMs)) {
+    if (!draft.hasRoomFor(0)) break
+    for (const job of draft.parcel(name)?.jobs.filter(isExpired) ?? []) {
+      const place = { parcel: name, at: job.at }
+      draft.put(place, undefined)
+      if (job.state === 'failed') dropped.push({ place, job })
     }
   }
-  drop(index.expired(draft.nowMs), (job) => expiryOf(job) <= draft.nowMs)
-  drop(index.failedBeyond(maxBytes * failedPart), ({ state }) => state === 'failed')
   return dropped
 }
 
@@ -85,7 +80,7 @@ export class DropReports {
     const last = `The last was ${idOf(this.#last)}, with the error: ${this.#last.job.error?.message ?? 'none'}`
     warn(
       'CONCLAVE_JOB_DROPPED',
-      `The ${this.#what} has dropped ${jobs}. Failed jobs stay for 14 days, and within a quarter of maxBytes: retry or remove them sooner, or raise maxBytes. ${last}`,
+      `The ${this.#what} has dropped ${jobs}. Failed jobs stay for 14 days: retry or remove them sooner. ${last}`,
     )
     this.#count = 0
     this.#last = undefined

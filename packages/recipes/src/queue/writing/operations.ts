@@ -17,15 +17,15 @@ export function addOperations(
 ): (commit: Stat) => Parcels {
   const textSizes = new Map<string, number>()
   for (const parcel of draft.parcels.values()) {
-    const { name, stored, jobs, data } = parcel
-    if (jobs.length === 0) {
-      if (stored) txn.delete(layout.parcel(name), stored.version).delete(layout.data(name))
-      continue
-    }
-    const text = Buffer.from(formatParcel(parcel))
-    textSizes.set(name, text.length)
-    if (stored) txn.set(layout.parcel(name), text, stored.version)
-    else txn.create(layout.data(name), Buffer.concat(data)).create(layout.parcel(name), text)
+    const { name, stored, bytes, jobs, data } = parcel
+    if (jobs.length > 0) {
+      const text = Buffer.from(formatParcel(parcel))
+      textSizes.set(name, text.length)
+      if (stored) txn.set(layout.parcel(name), text, stored.version)
+      else txn.create(layout.data(name), Buffer.concat(data)).create(layout.parcel(name), text)
+    } else if (stored) txn.delete(layout.parcel(name), stored.version)
+    const needsData = jobs.length > 0 && bytes > 0
+    if (stored && stored.bytes > 0 && !needsData) txn.delete(layout.data(name))
   }
   for (const [id, { wasStored, value }] of draft.ids)
     write(txn, layout.id(id), wasStored, value && formatPlace(value))

@@ -42,8 +42,13 @@ export async function read(
   const data = new Map<string, Uint8Array>()
   const readData = async (place: JobPlace): Promise<void> => {
     const job = jobOf(place)
-    const znode = job?.state === 'failed' && (await session.find(dataPathOf(layout, place, job)))
-    if (znode) data.set(formatPlace(place), dataIn(znode.data, job))
+    if (job?.state !== 'failed') return
+    const znode = await session.find(dataPathOf(layout, place, job))
+    // The parcel may have been compacted since it was read.
+    const found = znode
+      ? dataIn(znode.data, job)
+      : (await session.find(layout.attachment(place, 'data')))?.data
+    if (found !== undefined) data.set(formatPlace(place), found)
   }
   await Promise.all(wanted.dataOfIds.flatMap(placeOf).map(readData))
   return { places, parcels, data }

@@ -1,0 +1,82 @@
+import type { App } from 'conclave/recipes'
+import { ensemble } from 'conclave/testing'
+import { expect, test, vi } from 'vitest'
+import { QueueLayout } from '../../src/queue/format/layout.ts'
+import { read } from '../../src/queue/writing/readings.ts'
+import { memberOf } from '../members-of.ts'
+
+const layout = new QueueLayout('/shop/queues/q')
+/** Encodes to 200 bytes. */
+const dataOf = (serial: number): string => String(serial).padEnd(198)
+const parcelOfJobs = Array.from({ length: 32 }, (_, serial) => ({ data: dataOf(serial) }))
+
+async function dataZnodesOf(app: App): Promise<string[]> {
+  const session = await app.session()
+  const buckets = layout.buckets.map((bucket) => bucket.replace('/jobs/', '/data/'))
+  return (await Promise.all(buckets.map((bucket) => session.children(bucket)))).flat()
+}
+
+test('a queue that is full of failed jobs refuses new ones, and drops none', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q', { maxBytes: 6 * 850 })
+  queue.work(({ fatal }) => Promise.reject(fatal(new Error('no'))))
+  for (const id of 'abcdef') {
+    await queue.add(dataOf(0), { id })
+    await group.advance(100)
+  }
+  await expect(queue.add(dataOf(0))).rejects.toThrow(/no room .* retry or remove failed jobs/)
+  await group.advance(60_000)
+  expect((await queue.list({ state: 'failed' })).jobs.map(({ id }) => id).join('')).toBe('abcdef')
+  await queue.remove('a')
+  expect(await queue.add(dataOf(0))).toMatchObject({ isNew: true })
+})
+
+test('failed jobs keep their own data, and not that of the jobs that were added with them', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const queue = app.queue<string>('q')
+  const added = await queue.addAll(parcelOfJobs)
+  const [first, updated, last] = [added[3]!.id, added[7]!.id, added[31]!.id]
+  const retried: string[] = []
+  let isMended = false
+  queue.work(async ({ id, data, update, fatal }) => {
+    if (isMended) return void retried.push(data)
+    if (id === updated) await update('updated')
+    if ([first, updated, last].includes(id)) throw fatal(new Error('no'))
+  })
+  await group.advance(1_000)
+  expect((await queue.counts()).bytes).toBeLessThan(3 * 850)
+  expect(await dataZnodesOf(app)).toHaveLength(3)
+  expect(await queue.get(last)).toMatchObject({ state: 'failed', data: dataOf(31) })
+
+  isMended = true
+  for (const id of [first, updated]) expect(await queue.retry(id)).toBe(true)
+  await queue.remove(last)
+  await group.advance(1_000)
+  expect(retried).toEqual([dataOf(3), 'updated'])
+  expect(await queue.counts()).toMatchObject({ bytes: 0 })
+  expect(await dataZnodesOf(app)).toEqual([])
+})
+
+test('a retry finds data that has moved since it read the parcel', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const [queue, session] = [app.queue<string>('q'), await app.session()]
+  const { id } = (await queue.addAll(parcelOfJobs))[0]!
+  queue.work((job) => (job.id === id ? job.fatal(new Error('no')) : group.clock.sleep(1_000)))
+  await group.advance(500)
+  const find = session.find.bind(session)
+  let wasDelayed = false
+  vi.spyOn(session, 'find').mockImplementation(async (path, options) => {
+    if (path.includes('/data/') && !wasDelayed) {
+      wasDelayed = true
+      await group.clock.sleep(10_000)
+      expect(await find(path)).toBeUndefined()
+    }
+    return find(path, options)
+  })
+  const reading = read(session, layout, { ids: [id], parcels: [], dataOfIds: [id] })
+  await group.advance(11_000)
+  expect(wasDelayed).toBe(true)
+  expect((await reading).data.get(id)).toHaveLength(200)
+})
