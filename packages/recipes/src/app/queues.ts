@@ -16,7 +16,7 @@ import type {
 import type { Claim } from '../queue/working/claims.ts'
 import { idOf } from '../queue/working/run-job.ts'
 import { QueueWorker } from '../queue/working/worker.ts'
-import { updateData } from '../queue/writing/changes.ts'
+import { updateData, type Change } from '../queue/writing/changes.ts'
 import { unbound } from '../support/calls/binding.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { packValue } from '../support/encoding/message-pack.ts'
@@ -87,6 +87,7 @@ function beginWork(
     grace: reconnecting.grace,
     requestTurn: () => link.requestTurn(),
     update: (claim: Claim, data: unknown) => update(link, claim, data),
+    submit: (change: Change<boolean>) => link.submit(`the worker of ${what}`, change, undefined),
   }
   const worker = new QueueWorker(dependencies, fn, checkWorkerOptions(options, `work() of ${what}`))
   const task = reconnecting.eachSession(what, (...given) => worker.workIn(...given), {

@@ -1,4 +1,4 @@
-import type { App } from 'conclave/recipes'
+import type { AddedJob, App, Queue } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test, vi } from 'vitest'
 import { QueueLayout } from '../../src/queue/format/layout.ts'
@@ -56,6 +56,49 @@ test('failed jobs keep their own data, and not that of the jobs that were added 
   expect(retried).toEqual([dataOf(3), 'updated'])
   expect(await queue.counts()).toMatchObject({ bytes: 0 })
   expect(await dataZnodesOf(app)).toEqual([])
+})
+
+test.each([
+  ['have expired', { keepMs: 5_000 }, () => undefined],
+  ['are removed', { delayMs: 60_000 }, (queue: Queue) => queue.clear({ state: 'delayed' })],
+])('the data of the other jobs is also freed when they %s', async (_, options, act) => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  const [{ id }] = (await queue.addAll(
+    parcelOfJobs.map((job, at) => (at === 0 ? job : { ...job, ...options })),
+  )) as [AddedJob]
+  queue.work((job) => (job.id === id ? job.fatal(new Error('no')) : undefined))
+  await group.advance(1_000)
+  expect((await queue.counts()).bytes).toBeGreaterThan(32 * 200)
+  await act(queue)
+  await group.advance(10_000)
+  expect((await queue.counts()).bytes).toBeLessThan(850)
+  expect(await queue.get(id)).toMatchObject({ data: dataOf(0) })
+})
+
+test('a compaction that is refused holds up no job, and is repeated', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const [queue, session] = [app.queue<string>('q'), await app.session()]
+  for (let count = 0; count < 3; count += 1) await queue.addAll(parcelOfJobs)
+  await queue.pause()
+  queue.work(async ({ data, fatal }) => {
+    await group.clock.sleep(10)
+    if (Number(data) < 4) throw fatal(new Error('no'))
+  })
+  await group.advance(1_000)
+  await session.setQuota(layout.root, { hard: { count: 1_000_000 } })
+  const { count } = (await session.getQuota(layout.root))!.used
+  await session.setQuota(layout.root, { hard: { count } })
+  await queue.resume()
+  await group.advance(1_000)
+  expect(await queue.counts()).toMatchObject({ waiting: 0, running: 0, failed: 12 })
+  expect(await dataZnodesOf(app)).toHaveLength(3)
+  expect(errors).toHaveLength(12)
+
+  await session.setQuota(layout.root, { hard: { count: 1_000_000 } })
+  await group.advance(11_000)
+  expect(await dataZnodesOf(app)).toHaveLength(12)
 })
 
 test('a retry finds data that has moved since it read the parcel', async () => {

@@ -114,6 +114,16 @@ export function isFinished({ state }: Job): boolean {
   return state === 'failed' || state === 'done'
 }
 
+/**
+ * Returns true if a parcel stays only for failed jobs, which can be 14 days, and the data of the jobs that have gone
+ * takes more room than a znode for each of the rest would.
+ */
+export function isSparse({ jobs, bytes }: ParcelContent): boolean {
+  if (jobs.length === 0 || !jobs.every(({ state }) => state === 'failed')) return false
+  const sharing = jobs.filter(({ dataBytes }) => dataBytes === undefined)
+  return sharing.reduce((sum, { size }) => sum + size + jobOverheadBytes, 0) < bytes
+}
+
 /** Returns when a job of a parcel that was created at `createdMs` is due. */
 export function dueMsOf(job: Job, createdMs: number): number {
   return job.dueMs ?? createdMs + (job.delayMs ?? 0)

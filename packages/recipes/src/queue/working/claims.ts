@@ -23,7 +23,6 @@ export interface Claim {
   zxid: number
   plannedMs: number
   claimedMs: number
-  /** What the znode at `dataPathOf` holds. That is the data of the whole parcel, unless the job has its own. */
   data: Uint8Array | undefined
   /** These are set when its function starts. */
   signal: LinkedSignal | undefined
@@ -59,6 +58,7 @@ export class Claims {
 
   end(claim: Claim, end: End): void {
     claim.end = end
+    claim.data = undefined
     this.held.delete(claim)
     this.progressed.delete(claim)
     this.ended.push(claim)

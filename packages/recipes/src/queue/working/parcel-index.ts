@@ -14,6 +14,7 @@ import {
   expiryOf,
   isDelayed,
   isFinished,
+  isSparse,
   jobAt,
   type Job,
   type Parcel,
@@ -73,6 +74,8 @@ export class ParcelIndex {
   readonly #expiring = new Heap<Entry>((a, b) => a.expiryMs < b.expiryMs)
   readonly #running = new TransientSet<Entry>()
   readonly #discarded = new TransientSet<Entry>()
+  /** Only those of its own share. */
+  readonly #sparse = new TransientSet<Entry>()
   readonly #lines = new KeyLines<Entry>(isOlder)
   /** The entries that wait for a replaced job, by the name of that job's parcel. */
   readonly #followers = new Map<string, Set<Entry>>()
@@ -89,6 +92,10 @@ export class ParcelIndex {
   /** True if jobs wait in the shares of other workers. */
   get hasForeignBacklog(): boolean {
     return this.#foreign.first !== undefined
+  }
+
+  get hasSparse(): boolean {
+    return this.#sparse.size > 0
   }
 
   /** The leader's time at which `advance` or `expired` has something to do. */
@@ -151,6 +158,7 @@ export class ParcelIndex {
       this.#heapOf(entry).delete(entry)
       entry.isOwn = !entry.isOwn
       this.#heapOf(entry).toggle(entry, entry.readyMs !== Infinity)
+      this.#noteFinished(entry)
     }
   }
 
@@ -185,6 +193,13 @@ export class ParcelIndex {
       if (expiryMs > nowMs) return
       yield parcel
     }
+  }
+
+  /** Returns the names of at most `count` parcels that this worker should compact. */
+  sparse(count: number): string[] {
+    const names: string[] = []
+    for (const { parcel } of this.#sparse) if (names.push(parcel.name) === count) break
+    return names
   }
 
   /** Calls back with each running job. There are only as many as the workers have claimed. */
@@ -280,6 +295,7 @@ export class ParcelIndex {
       if (job.endedMs !== undefined) expiryMs = Math.min(expiryMs, expiryOf(job))
     entry.expiryMs = expiryMs
     this.#expiring.toggle(entry, expiryMs !== Infinity)
+    toggle(this.#sparse, entry, entry.isOwn && isSparse(entry.parcel))
   }
 
   #readyJobs(entry: Entry): Job[] {

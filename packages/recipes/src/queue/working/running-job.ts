@@ -6,7 +6,6 @@ import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
 import { enumerableGetter, type OwnershipProof } from '../../support/ownership/owner.ts'
 import { checkLongTime, ownId } from '../arguments.ts'
 import type { QueueState } from '../queue-state.ts'
-import { dataIn } from '../reading/parcels.ts'
 import type { QueueJob } from '../types.ts'
 import type { Claim } from './claims.ts'
 
@@ -55,7 +54,7 @@ export class RunningJob implements QueueJob {
 
   constructor(id: string, claim: Claim, signal: LinkedSignal, host: JobHost) {
     this.id = this[ownId] = id
-    this.data = unpackValue(dataIn(claim.data as Uint8Array, claim.job))
+    this.data = unpackValue(claim.data as Uint8Array)
     this.attempt = claim.job.attempts ?? 1
     this.plannedAt = new Date(claim.plannedMs)
     this.token = BigInt(claim.zxid)

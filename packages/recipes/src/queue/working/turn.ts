@@ -9,7 +9,7 @@ import { keepsResult, type Job } from '../format/parcel.ts'
 import { isThrottled } from '../format/settings.ts'
 import { formatUsage, roomOf, type Usage } from '../format/usage.ts'
 import type { QueueState } from '../queue-state.ts'
-import { dataPathOf } from '../reading/parcels.ts'
+import { dataIn, dataPathOf } from '../reading/parcels.ts'
 import { claimed, ended, mayBeClaimedAhead, type End } from '../transitions.ts'
 import type { Draft } from '../writing/draft.ts'
 import type { Turn } from '../writing/writer.ts'
@@ -136,7 +136,7 @@ export class WorkerTurn implements Turn {
       claim.plannedMs = createdMs + (job.delayMs ?? 0)
       claim.claimedMs = localMs
       const znode = claim.data ? undefined : data?.get(dataPathOf(state.layout, place, job))
-      if (znode !== undefined) claim.data = znode.data
+      if (znode !== undefined) claim.data = dataIn(znode.data, job)
     }
     const commitMs = commit && localMs - this.#sentMs
     onDone({ claims: this.#claims, failed: this.#failed, dropped: this.#dropped, commitMs })
@@ -170,8 +170,6 @@ export class WorkerTurn implements Turn {
       draft.nowMs,
     )
     draft.put(claim.place, next)
-    if (claim.data !== undefined && claim.job.dataBytes === undefined)
-      draft.compact(claim.place.parcel, claim.data)
     return true
   }
 
@@ -224,7 +222,8 @@ export class WorkerTurn implements Turn {
     for (const { name, jobs, data } of added.sort((a, b) => a.priority - b.priority)) {
       const free = jobs.filter(({ key, after, delayMs }) => (key ?? after ?? delayMs) === undefined)
       const all = free.length > 0 ? Buffer.concat(data) : undefined
-      for (const { at } of free) if (!this.#claim(shift, { parcel: name, at }, all)) return
+      for (const job of free)
+        if (!this.#claim(shift, { parcel: name, at: job.at }, all && dataIn(all, job))) return
     }
   }
 

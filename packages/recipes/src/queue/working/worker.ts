@@ -24,6 +24,7 @@ import { isAboutSize } from '../writing/refusals.ts'
 import type { Participant, Turn } from '../writing/writer.ts'
 import { correctedUsage, waitMsOf } from './agenda.ts'
 import { Claims, type Claim } from './claims.ts'
+import { Compactor, type Submit } from './compactor.ts'
 import { idOf, runJob, storedError, type RunContext } from './run-job.ts'
 import { Shift } from './shift.ts'
 import { WorkerTurn, type TurnResult } from './turn.ts'
@@ -46,6 +47,7 @@ export interface WorkerDependencies {
   /** Resolves after the writer's next transaction, or its next look at the worker. */
   readonly requestTurn: () => Promise<unknown>
   readonly update: RunContext['update']
+  readonly submit: Submit
 }
 
 export class QueueWorker implements Participant {
@@ -57,6 +59,7 @@ export class QueueWorker implements Participant {
   readonly #claims = new Claims()
   readonly #wakeup: Wakeup
   readonly #drops: DropReports
+  readonly #compactor: Compactor
   #shift: Shift | undefined
   #shiftCount = 0
   #context: RunContext | undefined
@@ -88,6 +91,7 @@ export class QueueWorker implements Participant {
     this.#id = state.host.sessions.entropy.id().slice(0, 12)
     this.#wakeup = new Wakeup(state.host.sessions.clock)
     this.#drops = new DropReports(state.what)
+    this.#compactor = new Compactor(state, dependencies.submit, this.#wakeup.wake)
   }
 
   /** The failure of the last job or turn, or else a disagreement about the options. */
@@ -216,7 +220,8 @@ export class QueueWorker implements Participant {
       if (waitMs <= 0) void this.#requestTurn()
     }
     const returnMs = (claims.unstarted.first?.claimedMs ?? Infinity) + maxAheadMs
-    this.#wakeAt(Math.min(waitMs > 0 ? localMs + waitMs : Infinity, returnMs, this.#drops.nextMs))
+    const upkeepMs = Math.min(this.#compactor.step(this.#shift), this.#drops.nextMs)
+    this.#wakeAt(Math.min(waitMs > 0 ? localMs + waitMs : Infinity, returnMs, upkeepMs))
   }
 
   /** Starts the claims that have a slot, returns those that should not wait, and aborts those that were removed. */

@@ -2,7 +2,7 @@
 import { CoordinationError } from '@conclave/core'
 import type { CheckedJob } from '../arguments.ts'
 import { formatPlace, parsePlace, type JobPlace } from '../format/layout.ts'
-import { stateOf, weightOf, type Job, type JobTerms } from '../format/parcel.ts'
+import { isSparse, stateOf, weightOf, type Job, type JobTerms } from '../format/parcel.ts'
 import { discarded } from '../transitions.ts'
 import type { AddedJob, QueueJobState } from '../types.ts'
 import type { Draft } from './draft.ts'
@@ -143,6 +143,20 @@ export function clearParcel(parcel: string, state: QueueJobState): Change<number
       const cleared = jobs.filter((job) => stateOf(job, createdMs, draft.nowMs) === state)
       for (const job of cleared) draft.put({ parcel, at: job.at }, discarded(job, 'removed'))
       return cleared.length
+    },
+  }
+}
+
+/** Frees the data of the jobs that have left a parcel. Returns false unless that is still sparse. */
+export function compactParcel(parcel: string, data: Uint8Array): Change<boolean> {
+  return {
+    parcel,
+    bytes: data.length,
+    apply(draft) {
+      const content = draft.parcel(parcel)
+      if (content === undefined || !isSparse(content)) return false
+      draft.compact(parcel, data)
+      return true
     },
   }
 }

@@ -8,9 +8,7 @@
 import type { Attachment, JobPlace } from '../format/layout.ts'
 import {
   holdsId,
-  isFinished,
   jobAt,
-  jobOverheadBytes,
   parcelLimits,
   weightOf,
   type Job,
@@ -156,22 +154,15 @@ export class Draft {
     if (this.#open.get(parcel.priority) === parcel) this.#open.delete(parcel.priority)
   }
 
-  /**
-   * Frees the data of the jobs that have gone, once a parcel only stays for failed ones, which can be 14 days. The rest of
-   * `data` moves to attachments, if that saves more than their znodes cost.
-   */
+  /** Deletes the data znode of a stored parcel, which holds `data`. What its jobs still need moves to attachments. */
   compact(name: string, data: Uint8Array): void {
     const parcel = this.#touch(name)
-    const { jobs, bytes } = parcel
-    if (!jobs.every(isFinished) || !jobs.some(({ state }) => state === 'failed')) return
-    const moving = jobs.filter(({ dataBytes }) => dataBytes === undefined)
-    if (moving.reduce((sum, { size }) => sum + size + jobOverheadBytes, 0) >= bytes) return
-    for (const job of moving) {
+    for (const job of parcel.jobs.filter(({ dataBytes }) => dataBytes === undefined)) {
       const place = { parcel: name, at: job.at }
       this.attach(place, 'data', data.subarray(job.at, job.at + job.size))
       this.put(place, { ...job, dataBytes: job.size })
     }
-    this.growth.bytes -= bytes
+    this.growth.bytes -= parcel.bytes
     parcel.bytes = 0
   }
 

@@ -1,0 +1,54 @@
+/**
+ * Compacts the sparse parcels of a worker's share, some at a time. It submits them like calls, and not in the worker's
+ * turn: a compaction creates znodes, so a full memory or a quota can refuse it, which must not hold up the ends of jobs.
+ */
+import { findEach } from '../../support/calls/find-each.ts'
+import type { QueueState } from '../queue-state.ts'
+import { compactParcel, type Change } from '../writing/changes.ts'
+import type { Shift } from './shift.ts'
+
+const parcelsPerRound = 32
+/** The pause after a round that has compacted nothing. */
+const pauseMs = 10_000
+
+export type Submit = (change: Change<boolean>) => Promise<boolean>
+
+export class Compactor {
+  readonly #state: QueueState
+  readonly #submit: Submit
+  readonly #onRoundEnded: () => void
+  /** The local time from which the next round may begin; `Infinity` during a round. */
+  #nextMs = -Infinity
+
+  constructor(state: QueueState, submit: Submit, onRoundEnded: () => void) {
+    this.#state = state
+    this.#submit = submit
+    this.#onRoundEnded = onRoundEnded
+  }
+
+  /** Begins a round if one is due. Returns the local time at which to call this again. */
+  step(shift: Shift | undefined): number {
+    if (shift?.index?.hasSparse !== true || shift.over.aborted) return Infinity
+    if (this.#nextMs <= this.#state.clock.localMs) {
+      this.#nextMs = Infinity
+      void this.#compact(shift, shift.index.sparse(parcelsPerRound))
+        // The parcels stay as they are, which only costs room.
+        .catch(() => false)
+        .then((hasCompacted) => {
+          this.#nextMs = this.#state.clock.localMs + (hasCompacted ? 0 : pauseMs)
+          this.#onRoundEnded()
+        })
+    }
+    return this.#nextMs
+  }
+
+  async #compact({ session }: Shift, names: readonly string[]): Promise<boolean> {
+    const paths = names.map((name) => this.#state.layout.data(name))
+    const found = await findEach(session, paths)
+    const results = names.flatMap((name, at) => {
+      const data = found[at]?.data
+      return data === undefined ? [] : this.#submit(compactParcel(name, data))
+    })
+    return (await Promise.all(results)).includes(true)
+  }
+}
