@@ -135,6 +135,7 @@ export function beginJob(
     grace: reconnecting.grace,
     path: pathOf(path, 'jobs', name),
     runner: { id, clock, entropy },
+    witness: reconnecting,
     onError: (error) => reconnecting.onError(error, what),
   }
   const loop = new JobLoop(job)

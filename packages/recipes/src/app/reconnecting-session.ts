@@ -128,7 +128,7 @@ export class ReconnectingSession {
       unbound(() => options.onError(error, work)),
     )
     this.calls = new Supervisor(options.clock, this.onError, this.interruptions)
-    this.longWaits = new LongWaits(options.clock, this.onError, this.closing)
+    this.longWaits = new LongWaits(options.clock, this, this.onError, this.closing)
     if (first === undefined) {
       this.#session = this.#reopen()
       this.#session.catch(() => undefined)

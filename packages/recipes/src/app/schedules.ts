@@ -210,7 +210,7 @@ function beginRuns(
   checkOptions(options, optionKeys, what)
   // The interval is a dummy, since each schedule has its own timing. `checkSchedule` only validates the options here.
   const { missed, maxLateMs, keepsSkips } = checkSchedule({ everyMs: 1_000 }, options, clock)
-  const monitor = new ScheduleMonitor(clock, (error, key) =>
+  const monitor = new ScheduleMonitor(clock, reconnecting, (error, key) =>
     reconnecting.onError(error, nameOf(key)),
   )
   const schedules: SchedulesDefinition = {

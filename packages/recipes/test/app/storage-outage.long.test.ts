@@ -14,7 +14,9 @@ const refused = {
 /** The ensemble still commits, so a call that does not wait shows. */
 async function shop() {
   const group = await ensemble({ peers: 1 })
-  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  const errors: unknown[] = []
+  const onError = (error: unknown): void => void errors.push(error)
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError })
   onTestFinished(() => group.close())
   const session = await app.session()
   const announce = (value: Session['storageTrouble']): void =>
@@ -23,6 +25,7 @@ async function shop() {
     group,
     app,
     session,
+    errors,
     begin: (stopsReads = false) => announce({ cause, isOutage: true, stopsReads }),
     end: () => announce(undefined),
   }
@@ -70,6 +73,29 @@ test('calls with a longer limit wait before the log, and continue in their order
     0,
     false,
   ])
+})
+
+test('work that is late blames the outage, and not the last run or the holder of a lock', async () => {
+  const { group, app, errors, begin, end } = await shop()
+  const outlast = () => group.clock.sleep(100_000)
+  const job = app.schedule('nightly', { everyMs: 10_000 }, outlast)
+  const tenants = app.schedules('tenants', outlast)
+  await tenants.set('ada', { everyMs: 10_000 })
+  const locks = Promise.all([app.lock('invoice', outlast), app.lock('invoice', () => 1)])
+  await group.advance(11_000)
+  begin()
+  await group.advance(85_000)
+
+  const blame = `it continues when the shared storage is back. The service ${cause}`
+  expect(errors.map(String).toSorted()).toEqual([
+    expect.stringMatching(`jobs/nightly is overdue .*: ${blame}`),
+    expect.stringMatching(`the plan at .* is overdue .*: ${blame}`),
+  ])
+  end()
+  await job.pause()
+  await tenants.delete('ada')
+  await group.advance(30_000)
+  await locks
 })
 
 test('calls without a limit give up after 30 s, except locks, once, and those with Infinity', async () => {

@@ -10,6 +10,7 @@ import type { CoordinationError, ReadOptions, Session } from '@conclave/core'
 import { remainingLimits } from '../../support/calls/deadline.ts'
 import { latestRead } from '../../support/calls/latest-read.ts'
 import type { Grace } from '../../support/calls/grace.ts'
+import type { StorageWitness } from '../../support/calls/storage-outage.ts'
 import { certainty } from '../../support/ownership/ownership.ts'
 import { isConflict, isTransient } from '../../support/writes/retry.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
@@ -45,6 +46,7 @@ export interface JobDefinition {
   readonly rules: RunRules
   readonly grace?: Grace
   readonly runner: Runner
+  readonly witness: StorageWitness
   /** Never throws. */
   readonly onError: (error: unknown) => void
 }

@@ -7,6 +7,7 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { onOneLine } from '@conclave/core/internal'
+import { outageReason, type StorageWitness } from '../../support/calls/storage-outage.ts'
 import type { Clock } from '../../support/clock.ts'
 import type { Problem } from '../../support/problem.ts'
 import { iso } from '../runs/history.ts'
@@ -21,6 +22,7 @@ export interface MonitoredJob {
   readonly path: string
   readonly schedule: JobSchedule
   readonly clock: Clock
+  readonly witness: StorageWitness
   /** Never throws. */
   readonly onError: (error: unknown) => void
 }
@@ -195,7 +197,7 @@ export class JobMonitor {
   }
 
   #overdueError(dueMs: number): CoordinationError {
-    const { path } = this.#job
+    const { path, witness } = this.#job
     const { state, by = '', startedMs = 0 } = this.#seen ?? {}
     const retryMs = (this.#seen && retryMsOf(this.#seen)) ?? -Infinity
     const reason =
@@ -204,7 +206,7 @@ export class JobMonitor {
         : retryMs > this.#job.clock.now()
           ? `an earlier run has its next attempt at ${iso(retryMs)}; call runNow(), or lower retry.maxBackoffMs`
           : 'this process cannot use the ensemble; check that its shared storage is up, and that it has a quorum'
-    const message = `the job at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${reason}`
+    const message = `the job at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${outageReason(witness) ?? reason}`
     return new CoordinationError('TIMEOUT', message, { path })
   }
 

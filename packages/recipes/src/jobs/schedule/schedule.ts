@@ -75,6 +75,7 @@ export class Schedule {
       schedule: checkSchedule(withoutDate(when), options, clock),
       rules: checkRules(options),
       runner: { id, clock, entropy },
+      witness: session,
       onError: safely('onError', options.onError ?? (() => undefined)),
     }
   }

@@ -5,6 +5,7 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { onOneLine, messageOf } from '@conclave/core/internal'
+import { outageReason, type StorageWitness } from '../../support/calls/storage-outage.ts'
 import type { Clock } from '../../support/clock.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import type { Problem } from '../../support/problem.ts'
@@ -24,6 +25,7 @@ type Kind = (typeof overdueKinds)[number] | 'interrupted'
 
 export class ScheduleMonitor {
   readonly #clock: Clock
+  readonly #witness: StorageWitness
   readonly #onError: (error: unknown, key?: string) => void
   readonly #throttled: ThrottledReports<Kind>
   readonly #counts = new RunCounts()
@@ -35,8 +37,13 @@ export class ScheduleMonitor {
   readonly #running = new Map<string, number>()
 
   /** `onError` must not throw. */
-  constructor(clock: Clock, onError: (error: unknown, key?: string) => void) {
+  constructor(
+    clock: Clock,
+    witness: StorageWitness,
+    onError: (error: unknown, key?: string) => void,
+  ) {
     this.#clock = clock
+    this.#witness = witness
     this.#onError = onError
     this.#throttled = new ThrottledReports(clock, onError)
   }
@@ -114,7 +121,7 @@ export class ScheduleMonitor {
     this.#throttled.flush()
     const overdue = (kind: Kind, path: string, dueMs: number, reason: string): void => {
       if (dueMs > beforeMs || this.#throttled.recent(kind) !== undefined) return
-      const message = `the plan at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${reason}`
+      const message = `the plan at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${outageReason(this.#witness) ?? reason}`
       this.#throttled.note(kind, new CoordinationError('TIMEOUT', message, { path }))
     }
     if (waiting !== undefined) {

@@ -8,6 +8,7 @@ import { TransientMap } from '@conclave/core/internal'
 import type { LinkedSignal } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import { stuckMs, type Problem } from '../problem.ts'
+import { isInOutage, type StorageWitness } from './storage-outage.ts'
 
 const pollMs = 5_000
 /**
@@ -51,6 +52,7 @@ interface TrackedWait {
 
 export class LongWaits {
   readonly #clock: Clock
+  readonly #witness: StorageWitness
   readonly #onError: (error: unknown, work: string) => void
   readonly #closing: LinkedSignal
   readonly #waited = new TransientMap<string, TrackedWait>()
@@ -58,10 +60,12 @@ export class LongWaits {
 
   constructor(
     clock: Clock,
+    witness: StorageWitness,
     onError: (error: unknown, work: string) => void,
     closing: LinkedSignal,
   ) {
     this.#clock = clock
+    this.#witness = witness
     this.#onError = onError
     this.#closing = closing
   }
@@ -131,7 +135,8 @@ export class LongWaits {
     const lastWaitedMs = waited.count > 0 ? this.#clock.now() : waited.gaveUpMs
     const lastWantedMs = Math.max(lastWaitedMs, waited.refusedMs)
     if (this.#clock.now() - lastWantedMs > stuckMs) return void this.#waited.delete(name)
-    const holder = await waited.find()
+    // In an outage, calls wait for the storage, whoever seems to be the holder.
+    const holder = isInOutage(this.#witness) ? undefined : await waited.find()
     const lastBlockedMs = holder?.isHandle === true ? lastWantedMs : lastWaitedMs
     if (holder === undefined || holder.key !== waited.seen?.key) {
       waited.seen = holder && { key: holder.key, sinceMs: this.#clock.now() }

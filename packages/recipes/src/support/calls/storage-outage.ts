@@ -29,6 +29,12 @@ export function isInOutage(witness: StorageWitness): boolean {
   return witness.storageTrouble?.isOutage === true && witness.alive?.aborted !== true
 }
 
+/** Returns why work is late during an outage, which then is the cause whatever else is known; otherwise `undefined`. */
+export function outageReason(witness: StorageWitness): string | undefined {
+  const cause = isInOutage(witness) ? witness.storageTrouble?.cause : undefined
+  return cause && `it continues when the shared storage is back. The service ${cause}`
+}
+
 /** Returns true if a write must first await `outageEnd`. */
 export function mustAwaitStorage(witness: StorageWitness): boolean {
   return isInOutage(witness) || gates.has(witness)
