@@ -54,3 +54,19 @@ test('a queue of format 1 is read, and its jobs continue', async () => {
   ])
   expect(await queue.counts()).toMatchObject({ failed: 1, done: 0, running: 0, maxBytes: 9_000 })
 })
+
+test('a compacted parcel of format 1 is read, and its job can be retried', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const [queue, session] = [app.queue('q'), await app.session()]
+  await queue.pause()
+  const job = `{"at":7,"size":1,"state":"failed","endedMs":${group.clock.now()},"dataBytes":1}`
+  await session
+    .txn()
+    .create(layout.parcel(parcel), `{"format":1,"priority":0,"bytes":0,"jobs":[${job}]}`)
+    .create(`${layout.data(parcel)}-7.data`, Uint8Array.of(17))
+    .commit()
+
+  expect(await queue.retry(`${parcel}-7`)).toBe(true)
+  expect(await queue.get(`${parcel}-7`)).toMatchObject({ state: 'waiting', data: 17 })
+})
