@@ -27,6 +27,7 @@ import type { When } from '../jobs/times/scheduled-times.ts'
 import { orAborted } from '../support/abort-signals.ts'
 import { jsonFields } from '../support/encoding/json-text.ts'
 import { checkFunction } from '../support/option-checks.ts'
+import { jobMark, ownerBehind } from '../support/ownership/owner-fields.ts'
 import type { Dependencies } from '../support/writes/retry.ts'
 import { orUnknown } from '../support/writes/unknown-outcome.ts'
 import { inSession } from '../support/calls/sessions.ts'
@@ -123,7 +124,8 @@ export function beginSchedules<Data>(
     ...controlsOf(member, what, path),
     async set(key, when, given = {}) {
       checkCallOptions(given, ['timeZone', 'data', ...callKeys])
-      const { timeZone, data, signal, timeoutMs } = given
+      const { timeZone, signal, timeoutMs } = given
+      const data = ownerBehind(given, jobMark, 'data') ? undefined : given.data
       const call = { signal, timeoutMs }
       const znode = schedulePath(path, key)
       const timing = checkTiming(when, timeZone, clock.now())

@@ -16,6 +16,7 @@ import { checkRules, type RetryOptions } from '../jobs/runs/run-rules.ts'
 import type { Destination } from '../support/encoding/plain-data.ts'
 import { packValue } from '../support/encoding/message-pack.ts'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../support/ownership/attempt.ts'
+import { jobMark, ownerBehind, runMark } from '../support/ownership/owner-fields.ts'
 import { refuseBullMqOptions } from './bullmq-habits.ts'
 import type { JobTerms, RetryRules } from './format/parcel.ts'
 import { limitKeys } from './format/settings.ts'
@@ -29,9 +30,6 @@ export const jobStates: readonly QueueJobState[] = [
   'failed',
   'done',
 ]
-
-/** A `QueueJob` repeats its id under this key, and so does a copy of it. */
-export const ownId = Symbol('id')
 
 const maxValueBytes = 512 * 1024
 const maxNameBytes = 200
@@ -94,9 +92,16 @@ export function checkJob(data: unknown, options: AddOptions, to: Destination): C
   return { data: packValue(data, to), priority, replaces, terms }
 }
 
-/** A job can stand for the options of any call, as in `add(next, job)`. Its id must then not name the new job. */
-export function withoutOwnId(options: AddOptions): AddOptions {
-  return ownId in options && options[ownId] === options.id ? { ...options, id: undefined } : options
+/** Removes the id of a job, or the key of a stored schedule's run, that stands for the options. Throws `BAD_OPTION`. */
+export function withoutOwnerFields(options: AddOptions): AddOptions {
+  if (ownerBehind(options, jobMark, 'id')) return { ...options, id: undefined }
+  const run = ownerBehind(options, runMark, 'key')
+  if (run === undefined) return options
+  if (run === options) return { ...options, key: undefined }
+  // `{ ...run }` looks like `{ ...run, key: run.key }`, and a wrong guess would impose an order or lose one.
+  const advice =
+    'it may only have been copied from the run, and would make the jobs run one at a time; write { signal: run.signal } in place of ...run'
+  throw badOption('key', options.key, advice)
 }
 
 /** Throws `BAD_OPTION`. */

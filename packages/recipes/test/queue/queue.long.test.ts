@@ -236,6 +236,27 @@ describe('an id', () => {
     expect((await app.map('seen').keys()).sort()).toEqual(['0', '1', '2'])
     expect(errors).toEqual([])
   })
+
+  test("takes no key from a schedule's run, and gives a schedule no data from a job", async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+    const queue = app.queue<string>('q')
+    const tenants = app.schedules('tenants', async (run) => {
+      await queue.add('plain', run)
+      await queue.add('ordered', { signal: run.signal, key: run.key })
+      await queue.add('other', { ...run, key: 'other' })
+      await queue.add('unclear', { ...run, priority: 1 })
+    })
+    await tenants.set('ada', new Date(group.clock.now() + 500))
+    await group.advance(1_000)
+    const { jobs } = await queue.list()
+    expect(jobs.map(({ key }) => key)).toEqual([undefined, 'ada', 'other'])
+    expect(errors.map(String)).toEqual([expect.stringMatching(/option key is "ada": .*run.signal/)])
+
+    queue.work((job) => tenants.set(job.data, '@yearly', job))
+    await group.advance(1_000)
+    expect(await tenants.get('plain')).toMatchObject({ data: undefined })
+  })
 })
 
 describe('the jobs of a key', () => {

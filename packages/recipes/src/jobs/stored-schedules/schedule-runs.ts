@@ -13,10 +13,11 @@ import { codeOf } from '../../support/error-codes.ts'
 import { decodeJson } from '../../support/encoding/json-text.ts'
 import type { Grace } from '../../support/calls/grace.ts'
 import type { Owner } from '../../support/ownership/owner.ts'
+import { runMark } from '../../support/ownership/owner-fields.ts'
 import { retry } from '../../support/writes/retry.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
 import { skippedRecord, trimmed } from '../runs/history.ts'
-import { performRun } from '../runs/perform-run.ts'
+import { performRun, type JobRun } from '../runs/perform-run.ts'
 import { openRequestMs } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'
 import { isTooLarge, RunZnode, type Run, type Runner } from '../runs/run-znode.ts'
@@ -166,7 +167,8 @@ export class ScheduleRuns {
       delete: () => this.#deleteOwn(path, reading, znode, run),
     }
     monitor.onBegun(path, planned.nextMs)
-    const wrongClock = await performRun(znode, run, (given) => fn(Object.assign(given, own)), {
+    const call = (given: JobRun): unknown => fn(Object.assign(given, own, { [runMark]: given }))
+    const wrongClock = await performRun(znode, run, call, {
       name: nameOf(key),
       subject: `the plan at ${path}`,
       rules,

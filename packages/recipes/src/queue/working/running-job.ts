@@ -4,7 +4,8 @@ import { messageOf } from '@conclave/core/internal'
 import type { LinkedSignal } from '../../support/abort-signals.ts'
 import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
 import { enumerableGetter, type OwnershipProof } from '../../support/ownership/owner.ts'
-import { checkLongTime, ownId } from '../arguments.ts'
+import { jobMark } from '../../support/ownership/owner-fields.ts'
+import { checkLongTime } from '../arguments.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { QueueJob } from '../types.ts'
 import type { Claim } from './claims.ts'
@@ -49,11 +50,11 @@ export class RunningJob implements QueueJob {
   readonly update: QueueJob['update']
   readonly fatal = fatal
   readonly later = later
-  readonly [ownId]: string
+  readonly [jobMark] = this
   readonly #signal: LinkedSignal
 
   constructor(id: string, claim: Claim, signal: LinkedSignal, host: JobHost) {
-    this.id = this[ownId] = id
+    this.id = id
     this.data = unpackValue(claim.data as Uint8Array)
     this.attempt = claim.job.attempts ?? 1
     this.plannedAt = new Date(claim.plannedMs)
