@@ -1,6 +1,7 @@
 import type { AddedJob, App, Queue } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test, vi } from 'vitest'
+import { QueueLink } from '../../src/queue/calls/queue-link.ts'
 import { QueueLayout } from '../../src/queue/format/layout.ts'
 import { read } from '../../src/queue/writing/readings.ts'
 import { memberOf } from '../members-of.ts'
@@ -99,6 +100,32 @@ test('a compaction that is refused holds up no job, and is repeated', async () =
   await session.setQuota(layout.root, { hard: { count: 1_000_000 } })
   await group.advance(11_000)
   expect(await dataZnodesOf(app)).toHaveLength(12)
+})
+
+test('a compaction that is refused fails no call of its transaction', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const [queue, session] = [app.queue<string>('q'), await app.session()]
+  await queue.pause()
+  await queue.addAll(parcelOfJobs)
+  queue.work(({ data, fatal }) => (Number(data) < 6 ? fatal(new Error('no')) : undefined))
+  await group.advance(1_000)
+  await session.setQuota(layout.root, { hard: { count: 1_000_000 } })
+  const { count } = (await session.getQuota(layout.root))!.used
+  await session.setQuota(layout.root, { hard: { count: count + 2 } })
+  await queue.resume()
+  await group.advance(1_000)
+
+  // The next round submits its compaction together with an add.
+  let added: Promise<unknown> | undefined
+  const submit = vi.spyOn(QueueLink.prototype, 'submit')
+  submit.mockImplementation(function (this: QueueLink, ...given) {
+    submit.mockRestore()
+    added = queue.add('99', { delayMs: 60_000 })
+    return this.submit(...given)
+  })
+  await group.advance(11_000)
+  expect(await added).toMatchObject({ isNew: true })
 })
 
 test('a retry finds data that has moved since it read the parcel', async () => {

@@ -45,9 +45,10 @@ export class Compactor {
   async #compact({ session }: Shift, names: readonly string[]): Promise<boolean> {
     const paths = names.map((name) => this.#state.layout.data(name))
     const found = await findEach(session, paths)
-    const results = names.flatMap((name, at) => {
+    // The callback is async because `submit` can throw, which would leave the earlier promises unhandled.
+    const results = names.map(async (name, at) => {
       const data = found[at]?.data
-      return data === undefined ? [] : this.#submit(compactParcel(name, data))
+      return data !== undefined && (await this.#submit(compactParcel(name, data)))
     })
     return (await Promise.all(results)).includes(true)
   }

@@ -28,6 +28,8 @@ export interface Change<Result = unknown> {
   readonly id?: string
   readonly needsData?: boolean
   readonly parcel?: string
+  /** True if nobody waits for it. It is the first to fail when its transaction is refused. */
+  readonly isOptional?: true
   readonly apply: (draft: Draft, context: ChangeContext) => Result
 }
 
@@ -152,6 +154,7 @@ export function compactParcel(parcel: string, data: Uint8Array): Change<boolean>
   return {
     parcel,
     bytes: data.length,
+    isOptional: true,
     apply(draft) {
       const content = draft.parcel(parcel)
       if (content === undefined || !isSparse(content)) return false

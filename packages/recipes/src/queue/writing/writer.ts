@@ -248,10 +248,11 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
   #onRefused({ results }: Plan, error: unknown): void {
     this.#conflicts.reset()
     const calls = [...results.keys()]
+    const optional = calls.filter(({ item }) => item.isOptional === true)
     const growing = calls.filter(({ item }) => item.bytes > 0 || item.needsData === true)
-    const refused = isAboutSize(error) && growing.length > 0 ? growing : calls
-    for (const { call } of refused) call.fail(error)
-    if (refused !== growing) for (const worker of this.workers) worker.onRefused(error)
+    const suspects = optional.length > 0 || !isAboutSize(error) ? optional : growing
+    for (const { call } of suspects.length > 0 ? suspects : calls) call.fail(error)
+    if (suspects.length === 0) for (const worker of this.workers) worker.onRefused(error)
   }
 }
 
