@@ -27,7 +27,7 @@ import type { When } from '../jobs/times/scheduled-times.ts'
 import { orAborted } from '../support/abort-signals.ts'
 import { jsonFields } from '../support/encoding/json-text.ts'
 import { checkFunction } from '../support/option-checks.ts'
-import { jobMark, ownerBehind } from '../support/ownership/owner-fields.ts'
+import { jobMark, optionBeside } from '../support/ownership/owner-fields.ts'
 import type { Dependencies } from '../support/writes/retry.ts'
 import { orUnknown } from '../support/writes/unknown-outcome.ts'
 import { inSession } from '../support/calls/sessions.ts'
@@ -125,7 +125,7 @@ export function beginSchedules<Data>(
     async set(key, when, given = {}) {
       checkCallOptions(given, ['timeZone', 'data', ...callKeys])
       const { timeZone, signal, timeoutMs } = given
-      const data = ownerBehind(given, jobMark, 'data') ? undefined : given.data
+      const data = optionBeside(jobMark, given, 'data')
       const call = { signal, timeoutMs }
       const znode = schedulePath(path, key)
       const timing = checkTiming(when, timeZone, clock.now())

@@ -16,7 +16,7 @@ import { checkRules, type RetryOptions } from '../jobs/runs/run-rules.ts'
 import type { Destination } from '../support/encoding/plain-data.ts'
 import { packValue } from '../support/encoding/message-pack.ts'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../support/ownership/attempt.ts'
-import { jobMark, ownerBehind, runMark } from '../support/ownership/owner-fields.ts'
+import { jobMark, optionBeside, runMark } from '../support/ownership/owner-fields.ts'
 import { refuseBullMqOptions } from './bullmq-habits.ts'
 import type { JobTerms, RetryRules } from './format/parcel.ts'
 import { limitKeys } from './format/settings.ts'
@@ -78,7 +78,9 @@ export function checkLimits(options: QueueLimits | undefined, what: string): Que
 
 /** Checks the values of a job's options, and encodes its data. Throws `BAD_OPTION`, `BAD_ARGUMENT` or `LIMIT_EXCEEDED`. */
 export function checkJob(data: unknown, options: AddOptions, to: Destination): CheckedJob {
-  const { id, key, priority = 0, delayMs, keepMs, retry } = options
+  const { priority = 0, delayMs, keepMs, retry } = options
+  const id = optionBeside(jobMark, options, 'id')
+  const key = optionBeside(runMark, options, 'key')
   const replaces = flagOption(options.replace, 'replace')
   if (replaces && id === undefined)
     throw badOption('replace', true, 'it needs the option id, which names the job to replace')
@@ -90,18 +92,6 @@ export function checkJob(data: unknown, options: AddOptions, to: Destination): C
   if (retry !== undefined) terms.retry = checkRetry(retry)
   integerOption(priority, 'priority', bounds.priority)
   return { data: packValue(data, to), priority, replaces, terms }
-}
-
-/** Removes the id of a job, or the key of a stored schedule's run, that stands for the options. Throws `BAD_OPTION`. */
-export function withoutOwnerFields(options: AddOptions): AddOptions {
-  if (ownerBehind(options, jobMark, 'id')) return { ...options, id: undefined }
-  const run = ownerBehind(options, runMark, 'key')
-  if (run === undefined) return options
-  if (run === options) return { ...options, key: undefined }
-  // `{ ...run }` looks like `{ ...run, key: run.key }`, and a wrong guess would impose an order or lose one.
-  const advice =
-    'it may only have been copied from the run, and would make the jobs run one at a time; write { signal: run.signal } in place of ...run'
-  throw badOption('key', options.key, advice)
 }
 
 /** Throws `BAD_OPTION`. */

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util'
 import type { QueueJob } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
@@ -251,11 +252,22 @@ describe('an id', () => {
     await group.advance(1_000)
     const { jobs } = await queue.list()
     expect(jobs.map(({ key }) => key)).toEqual([undefined, 'ada', 'other'])
-    expect(errors.map(String)).toEqual([expect.stringMatching(/option key is "ada": .*run.signal/)])
+    expect(errors.map(String)).toEqual([
+      expect.stringMatching(/option key is .* copied from the run.* run.signal/),
+    ])
 
-    queue.work((job) => tenants.set(job.data, '@yearly', job))
+    const refusals: unknown[] = []
+    const note = (error: unknown): void => void refusals.push(error)
+    queue.work(async (job) => {
+      await tenants.set(job.data, '@yearly', job)
+      const { data, ...rest } = job
+      expect(inspect(rest)).not.toContain(data)
+      await tenants.set('copy', '@yearly', { ...job }).catch(note)
+      await queue.add('copy', { ...job, id: job.id }).catch(note)
+    })
     await group.advance(1_000)
     expect(await tenants.get('plain')).toMatchObject({ data: undefined })
+    expect(refusals).toMatchObject(range(6).map(() => ({ code: 'BAD_OPTION' })))
   })
 })
 

@@ -167,7 +167,8 @@ export class ScheduleRuns {
       delete: () => this.#deleteOwn(path, reading, znode, run),
     }
     monitor.onBegun(path, planned.nextMs)
-    const call = (given: JobRun): unknown => fn(Object.assign(given, own, { [runMark]: given }))
+    const call = (given: JobRun): unknown =>
+      fn(Object.assign(given, own, { [runMark]: () => given }))
     const wrongClock = await performRun(znode, run, call, {
       name: nameOf(key),
       subject: `the plan at ${path}`,

@@ -12,13 +12,7 @@ import { remainingLimits } from '../../support/calls/deadline.ts'
 import type { Destination } from '../../support/encoding/plain-data.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { orAborted } from '../../support/abort-signals.ts'
-import {
-  checkJob,
-  destinationOf,
-  jobKeys,
-  withoutOwnerFields,
-  type CheckedJob,
-} from '../arguments.ts'
+import { checkJob, destinationOf, jobKeys, type CheckedJob } from '../arguments.ts'
 import { readIn } from './queue-control.ts'
 import type { QueueLink } from './queue-link.ts'
 import { resultOf } from './result.ts'
@@ -102,7 +96,7 @@ export class Producer {
     refuseBullMqOptions(options)
     checkCallOptions(options, addKeys)
     this.#link.checkMemory(what)
-    return checkJob(data, withoutOwnerFields(options ?? noOptions), this.#destination)
+    return checkJob(data, options ?? noOptions, this.#destination)
   }
 
   #checkAll(what: string, jobs: readonly NewJob[]): CheckedJob[] {

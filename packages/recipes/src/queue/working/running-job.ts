@@ -50,7 +50,7 @@ export class RunningJob implements QueueJob {
   readonly update: QueueJob['update']
   readonly fatal = fatal
   readonly later = later
-  readonly [jobMark] = this
+  readonly [jobMark] = (): this => this
   readonly #signal: LinkedSignal
 
   constructor(id: string, claim: Claim, signal: LinkedSignal, host: JobHost) {

@@ -1,15 +1,29 @@
 /**
  * An owner can stand for the options of any call, as in `add(next, job)`, but some of its fields have the names of
- * options. Such an owner refers to itself under a symbol, and a copy such as `{ ...job, delayMs }` keeps that reference.
+ * options. Such an owner has a mark: a function that returns it, which a copy such as `{ ...job }` keeps. A plain
+ * reference would show all its fields in the log of a copy.
  */
+import { badSecretOption } from '@conclave/runtime'
 
-/** For a `QueueJob`, whose `id` and `data` are no options. */
+/** The mark of a `QueueJob`. */
 export const jobMark = Symbol('job')
-/** For a `PlanRun`, whose `key` is no option. */
+/** The mark of a `PlanRun`. */
 export const runMark = Symbol('run')
 
-/** Returns the owner with this mark from which the options have the value of a field; `undefined` if there is none. */
-export function ownerBehind(options: object, mark: symbol, field: string): object | undefined {
-  const owner = Reflect.get(options, mark) as object | undefined
-  return owner && Reflect.get(owner, field) === Reflect.get(options, field) ? owner : undefined
+/**
+ * Returns the value of an option, unless it is a field of an owner with this mark. Throws `BAD_OPTION` for a copy with
+ * the owner's value, because `{ ...job }` looks like `{ ...job, id: job.id }`.
+ */
+export function optionBeside<Options extends object, Key extends keyof Options & string>(
+  mark: symbol,
+  options: Options,
+  key: Key,
+): Options[Key] | undefined {
+  const owner = (Reflect.get(options, mark) as (() => Options) | undefined)?.()
+  const value = options[key]
+  if (owner === options || value === undefined) return undefined
+  if (owner?.[key] !== value) return value
+  const name = String(mark.description)
+  const advice = `it may only have been copied from the ${name}; write signal: ${name}.signal in place of ...${name}`
+  throw badSecretOption(key, value, advice)
 }
