@@ -109,6 +109,24 @@ test('an operator retries and removes jobs, and pauses and resumes their queue',
   await vi.waitFor(() => expect(ran).toEqual(['again']), 60_000)
 })
 
+test('an operator retries all failed jobs once, although they fail again, and then clears them', async () => {
+  const queue = (await service('/bulk')).queue('bounces')
+  const failedCount = async () => (await queue.counts()).failed
+  let runCount = 0
+  await queue.add('later', { delayMs: 3_600_000 })
+  await queue.addAll(Array.from({ length: 1_100 }, (_, data) => ({ data })))
+  queue.work(({ fatal }) => fatal(new Error(`bounce ${(runCount += 1)}`)))
+  await vi.waitFor(async () => expect(await failedCount()).toBe(1_100), 60_000)
+
+  expect((await queues('retry-all', 'bounces')).out).toBe('retried 1100 jobs\n')
+  await vi.waitFor(async () => expect(await failedCount()).toBe(1_100), 60_000)
+  expect(runCount).toBe(2_200)
+
+  const cleared = await queues('clear', 'bounces', '--state', 'failed', '--json')
+  expect(JSON.parse(cleared.out)).toMatchObject({ result: 'removed', count: 1_100 })
+  expect(await queue.counts()).toMatchObject({ failed: 0, delayed: 1 })
+})
+
 test('a mistake is refused with the right words', async () => {
   await (await service('/mistaken')).queue('parcels').add(1, { id: 'waits' })
   const refusals = [
@@ -119,6 +137,7 @@ test('a mistake is refused with the right words', async () => {
     [['pause', 'parcel'], 2, 'there is no queue parcel'],
     [['puase', 'parcels'], 2, 'write queues /PATH, or'],
     [['list', 'parcels', '--state', 'dead'], 2, '--state is dead: write one of waiting'],
+    [['clear', 'parcels'], 2, 'write queues clear QUEUE --state STATE'],
     [['remove', 'parcels', 'waits', '--state', 'failed'], 2, '--state goes only with queues list'],
   ] as const
 

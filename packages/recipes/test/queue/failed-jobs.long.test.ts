@@ -25,7 +25,7 @@ test('a queue that is full of failed jobs refuses new ones, and drops none', asy
     await queue.add(dataOf(0), { id })
     await group.advance(100)
   }
-  await expect(queue.add(dataOf(0))).rejects.toThrow(/no room .* retry or remove failed jobs/)
+  await expect(queue.add(dataOf(0))).rejects.toThrow(/no room .* Failed jobs count .* clear/)
   await group.advance(60_000)
   expect((await queue.list({ state: 'failed' })).jobs.map(({ id }) => id).join('')).toBe('abcdef')
   await queue.remove('a')

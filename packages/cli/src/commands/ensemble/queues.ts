@@ -20,7 +20,10 @@ import { findItem, incompleteScanSuffix, readOverview } from './read-overview.ts
 
 const states = ['waiting', 'delayed', 'running', 'failed', 'done'] as const
 const queueFlags = {
-  state: { value: 'STATE', about: `with list: only the jobs that are ${states.join(', ')}` },
+  state: {
+    value: 'STATE',
+    about: `with list or clear: only the jobs that are ${states.join(', ')}`,
+  },
 } as const
 
 type QueuesInvocation = Invocation<typeof queueFlags>
@@ -30,27 +33,32 @@ const verbs = new Map<string, readonly [form: string, run: Run]>([
   ['list', ['list QUEUE', listJobs]],
   ['get', ['get QUEUE ID', get]],
   ['retry', ['retry QUEUE ID', changeJob('retry', 'retried', 'failed or delayed job')]],
+  ['retry-all', ['retry-all QUEUE', retryAll]],
   ['remove', ['remove QUEUE ID', changeJob('remove', 'removed', 'job')]],
+  ['clear', ['clear QUEUE', clear]],
   ['pause', ['pause QUEUE', changeQueue('pause', 'paused')]],
   ['resume', ['resume QUEUE', changeQueue('resume', 'resumed')]],
 ])
 const queueKind = { what: 'queue', command: 'queues', listOf: (found: Overview) => found.queues }
 const jobsPerPage = 1_000
+const retriesAtOnce = 100
 
 export const queues = defineCommand({
   name: 'queues',
-  about: 'Lists work queues or their jobs, retries or removes a job, or pauses a queue',
-  form: '[list|get|retry|remove|pause|resume] [QUEUE] [ID]',
+  about: 'Lists work queues or their jobs, retries or removes jobs, or pauses a queue',
+  form: '[list|get|retry|retry-all|remove|clear|pause|resume] [QUEUE] [ID]',
   flags: queueFlags,
   details: `Without a verb, it counts the jobs of the queues below a path, those in trouble first. QUEUE is the path of a queue, or
 its name if no other queue has it. list shows jobs with their errors; only get shows a job's data.
 retry gives a failed job all its attempts again, or makes a delayed one due. remove also aborts a job that is running.
+retry-all retries every failed job, and clear removes every job in the state that --state names.
 The exit code of get, retry and remove is 1 if there is no such job.`,
   examples: [
     'queues',
     'queues list mails --state failed',
     'queues get mails order-7',
     'queues retry mails order-7',
+    'queues clear mails --state failed',
     'queues pause /shop/queues/mails',
     `queues --json | jq -r 'select(.condition != "ok") | .path'`,
   ],
@@ -65,10 +73,12 @@ The exit code of get, retry and remove is 1 if there is no such job.`,
         `write queues /PATH, or queues ${known.join('|')} QUEUE${suggestion(first, known)}`,
       )
     }
+    if (flags.state !== undefined && first !== 'list' && first !== 'clear')
+      throw new UsageError(
+        '--state goes only with queues list and clear; retry-all retries all failed jobs',
+      )
     if (values.length > 0 && values.length !== form.split(' ').length)
       throw new UsageError(`write queues ${form}`)
-    if (flags.state !== undefined && first !== 'list')
-      throw new UsageError('--state goes only with queues list QUEUE')
     if (run === undefined) return listQueues(invocation, pathFrom(first))
     return run(invocation, (await findItem(invocation, given, queueKind)).path)
   },
@@ -107,13 +117,17 @@ function rowOfQueue(queue: QueueState & { readonly condition: string }): readonl
   return [path, condition, waiting, oldest, delayed, running, failed, workers, used].map(String)
 }
 
-async function listJobs(invocation: QueuesInvocation, path: string): Promise<undefined> {
-  const { flags, limits, screen, isJson } = invocation
+function stateOf({ flags }: QueuesInvocation): (typeof states)[number] | undefined {
   const state = states.find((one) => one === flags.state)
-  if (state !== flags.state)
-    throw new UsageError(
-      onOneLine(`--state is ${String(flags.state)}: write one of ${states.join(', ')}`),
-    )
+  if (state === flags.state) return state
+  throw new UsageError(
+    onOneLine(`--state is ${String(flags.state)}: write one of ${states.join(', ')}`),
+  )
+}
+
+async function listJobs(invocation: QueuesInvocation, path: string): Promise<undefined> {
+  const { limits, screen, isJson } = invocation
+  const state = stateOf(invocation)
   const queue = await controlOf(invocation, path, 'read')
   let after: string | undefined
   do {
@@ -171,6 +185,47 @@ function changeJob(method: 'retry' | 'remove', result: string, what: string): Ru
     await screen.write(isJson ? jsonLine({ path, id, result }) : `${result} ${onOneLine(id)}\n`)
     return undefined
   }
+}
+
+async function retryAll(invocation: QueuesInvocation, path: string): Promise<undefined> {
+  const { limits } = invocation
+  const queue = await controlOf(invocation, path, 'write')
+  // A job that fails again would appear on a later page, so all ids are read first.
+  const ids: string[] = []
+  let after: string | undefined
+  do {
+    const { jobs, next } = await queue.list({
+      ...limits,
+      state: 'failed',
+      after,
+      limit: jobsPerPage,
+    })
+    ids.push(...jobs.map(({ id }) => id))
+    after = next
+  } while (after !== undefined)
+  let count = 0
+  for (let at = 0; at < ids.length; at += retriesAtOnce) {
+    const some = ids.slice(at, at + retriesAtOnce).map((id) => queue.retry(id, limits))
+    count += (await Promise.all(some)).filter(Boolean).length
+  }
+  await writeCount(invocation, path, 'retried', count)
+}
+
+async function clear(invocation: QueuesInvocation, path: string): Promise<undefined> {
+  const state = stateOf(invocation)
+  if (state === undefined) throw new UsageError('write queues clear QUEUE --state STATE')
+  const queue = await controlOf(invocation, path, 'write')
+  await writeCount(invocation, path, 'removed', await queue.clear({ ...invocation.limits, state }))
+}
+
+async function writeCount(
+  { screen, isJson }: QueuesInvocation,
+  path: string,
+  result: string,
+  count: number,
+): Promise<void> {
+  const text = `${result} ${String(count)} ${count === 1 ? 'job' : 'jobs'}\n`
+  await screen.write(isJson ? jsonLine({ path, result, count }) : text)
 }
 
 function changeQueue(method: 'pause' | 'resume', result: string): Run {

@@ -92,7 +92,7 @@ function takeOver(draft: Draft, { place, job, state }: Found, terms: JobTerms): 
 
 function fullError(draft: Draft, jobBytes: number, context: ChangeContext): CoordinationError {
   const { what, bytes, maxBytes } = context
-  const message = `${what} has no room for a job of ${jobBytes} bytes: it holds ${bytes + draft.growth.bytes} bytes, and maxBytes is ${maxBytes}; let the workers catch up, retry or remove failed jobs, which stay for 14 days, or raise maxBytes`
+  const message = `${what} has no room for a job of ${jobBytes} bytes: it holds ${bytes + draft.growth.bytes} bytes, and maxBytes is ${maxBytes}; let the workers catch up, or raise maxBytes. Failed jobs count for 14 days: retry them, or call clear({ state: 'failed' })`
   return new CoordinationError('LIMIT_EXCEEDED', message)
 }
 
