@@ -53,6 +53,8 @@ test('serve, clients and the commands take the URL', async () => {
     'its shared storage',
   )
   await expect.poll(() => replica.text).toContain(`cannot use postgres://${place}`)
+  // A client hears of the outage with its next heartbeat, which could otherwise come after the write below.
+  await expect.poll(() => client.storageTrouble?.isOutage).toBe(true)
   await server.query('GRANT INSERT ON conclave.objects TO ada', 'shop')
   // Until the client hears that the outage is over, it refuses the writes of maps.
   await vi.waitFor(() => client.map('carts').set('ada', 1), 30_000)
