@@ -204,8 +204,8 @@ describe('B2: the newest data wins', () => {
 })
 
 describe('a survivor that an operator has recovered', () => {
-  async function recovered(faults: Partial<Bucket>): Promise<Backed> {
-    const service = await backedUp()
+  async function recovered(faults: Partial<Bucket>, policy?: Policy): Promise<Backed> {
+    const service = await backedUp(policy)
     service.onOperator = (ensembleId) => service.auditor.forgive(ensembleId)
     service.world.writeMs = 100
     const survivor = await loseMajority(service)
@@ -215,12 +215,16 @@ describe('a survivor that an operator has recovered', () => {
     return service
   }
 
-  test('B4: gives out no token before the head has its epoch', async () => {
-    const service = await recovered({ maxDelayMs: 1_000 })
-    await service.timeToWrite(20_000)
+  // With volumes, a write does not wait for the storage, so only the pause keeps it back.
+  test.each([false, true])(
+    'B4: gives out no token before the head has its epoch, with volumes=%s',
+    async (volumes) => {
+      const service = await recovered({ maxDelayMs: 1_000 }, { volumes })
+      await service.timeToWrite(20_000)
 
-    expect(service.bucket.head?.epoch).toBe(service.world.leader?.peer.status().epoch)
-  })
+      expect(service.bucket.head?.epoch).toBe(service.world.leader?.peer.status().epoch)
+    },
+  )
 
   test.each(['refuses', 'read-only'] as const)('waits for the bucket: %s', async (outage) => {
     const service = await recovered({ outageOf: () => outage })

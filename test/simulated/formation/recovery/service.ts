@@ -205,6 +205,7 @@ export class Service {
     this.world.covered.push('manual recovery')
     this.crash(pod)
     const ensembleId = this.world.random.integer(1, 2 ** 30) * 2 ** 22
+    this.world.oracle.onRecovery(ensembleId)
     this.onOperator(ensembleId)
     pod.disk.order = { type: 'recover', ensembleId, epoch: own.epoch + 10_000, isManual: true }
     await this.world.start(pod.replica)
