@@ -1,5 +1,5 @@
 /** The command line and the output of acceptance programs: `[--short] [--repeat N] [--lanes N] [--part N/M] [--list] [names]`. */
-import { parseArgs } from 'node:util'
+import { inspect, parseArgs } from 'node:util'
 import { printList } from '../../support/list.ts'
 import { partOf, type Part } from '../../support/part.ts'
 
@@ -83,7 +83,7 @@ export class Runner<Extent> {
       print(`  passed in ${((Date.now() - begunMs) / 1_000).toFixed(1)} s`)
     } catch (error) {
       this.#failedCount += 1
-      print(`  FAILED: ${error instanceof Error ? (error.stack ?? '') : String(error)}`)
+      print(`  FAILED: ${inspect(error)}`)
     }
   }
 }

@@ -18,17 +18,16 @@ export function sessions(server: keyof typeof sessionServers): ProgramOf<unknown
       await replicas.rollOut(visitEach)
       say(`through a rollout, one session has all ${visits} visits, and each logout counts at once`)
 
+      const statusOfRead = async (replica: Replica): Promise<number> =>
+        (await request(replica, '/user', { headers: { cookie } })).status
       await replicas.withoutQuorum(async (survivor) => {
+        // Until the survivor notices the loss, it reads under its lease. A visit would then fail in its save, which breaks the connection.
+        await until('reads fail', async () => (await statusOfRead(survivor)) === 500, 15_000)
         assert.equal((await request(survivor, '/visit', { headers: { cookie } })).status, 500)
         assert.equal(await visit(survivor, ''), 0)
       })
-      for (const replica of replicas.all) {
-        await until('the store answers', async () => {
-          const { status } = await request(replica, '/visit', { headers: { cookie } })
-          return status === 200
-        })
-        visits += 1
-      }
+      for (const replica of replicas.all)
+        await until('the store answers', async () => (await statusOfRead(replica)) === 200)
       await visitEach(replicas.all)
       say('without a quorum, only requests with a session fail; afterwards the session continues')
     } finally {
