@@ -34,7 +34,7 @@ const drawn = {
   'the shared storage is down': denyAll,
 }
 
-/** All rows. The last two need a certain size or ending, so promises.long.test.ts goes through their cases. */
+/** All rows. The last two need a certain size or ending, so promises.deferred.test.ts goes through their cases. */
 export const promises = {
   ...drawn,
   'all voters are cut off from both the shared storage and an observer': isolateVoters,
