@@ -1,8 +1,8 @@
-import { once } from 'node:events'
 import type { CoordinationError } from 'conclave'
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
+import { nextTestWarning } from './next-warning.ts'
 
 /** Returns the message of the error that a call throws or rejects with, and checks its code. */
 async function messageOf(code: string, call: () => unknown): Promise<string> {
@@ -159,8 +159,8 @@ describe('a closed ensemble', () => {
 
 test('an app that keeps the real clock gets a warning that names group.clock', async () => {
   await using group = await ensemble({ peers: 1 })
-  const warned = once(process, 'warning')
+  const warned = nextTestWarning()
   await (await join(group.peer(1), '/shop')).close()
 
-  expect(String((await warned)[0])).toContain('pass { clock: group.clock }')
+  expect(String(await warned)).toContain('pass { clock: group.clock }')
 })

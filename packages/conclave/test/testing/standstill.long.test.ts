@@ -1,8 +1,8 @@
 /** A call can be aborted after virtual time has stopped for lack of progress. */
-import { once } from 'node:events'
 import type { Call, Peer, Session } from 'conclave'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
+import { nextTestWarning } from './next-warning.ts'
 
 const calls: Record<string, (call: Call, session: Session, peer: Peer) => Promise<unknown>> = {
   create: (call, session) => session.create('/a', '', call),
@@ -19,7 +19,7 @@ test.each(Object.entries(calls))(
     group.crash(3)
     const controller = new AbortController()
     const waiting = start({ signal: controller.signal }, session, group.peer(1))
-    expect(String(await once(process, 'warning'))).toContain('time stands still')
+    expect(String(await nextTestWarning())).toContain('time stands still')
 
     controller.abort()
 

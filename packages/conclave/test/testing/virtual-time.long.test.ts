@@ -1,7 +1,7 @@
-import { once } from 'node:events'
 import { setImmediate } from 'node:timers'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { nextTestWarning } from './next-warning.ts'
 
 afterEach(() => vi.useRealTimers())
 
@@ -12,14 +12,6 @@ async function turns(count: number): Promise<void> {
 
 function majorityOf(group: TestEnsemble): number[] {
   return group.peers.filter((peer) => peer !== group.leader).map((peer) => peer.id)
-}
-
-/** Waits for a warning of a test ensemble. Other warnings can come from earlier tests of this process. */
-async function nextTestWarning(): Promise<Error> {
-  for (;;) {
-    const [warning] = (await once(process, 'warning')) as [Error]
-    if (warning.name === 'ConclaveTestWarning') return warning
-  }
 }
 
 describe('virtual time', () => {
