@@ -7,7 +7,7 @@ import { expressRateLimitStore, fastifyRateLimitStore, nestThrottlerStorage } fr
 export const rate = { limit: 12, perMs: 600_000 }
 const host = '127.0.0.1'
 const kinds = ['exact', 'local'] as const
-const optionsOf = (kind: string) => ({ exact: kind === 'exact', timeoutMs: 2_000 })
+const optionsOf = (kind: string) => ({ exact: kind === 'exact' })
 const userOf = ({ headers }: { headers?: IncomingHttpHeaders }): string =>
   String(headers?.['x-user'])
 
