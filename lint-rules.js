@@ -1,7 +1,6 @@
 /**
  * Our own lint rules, as a plugin of oxlint. Each forbids the syntax that a selector matches, and its
- * message says how to fix the code. .oxlintrc.jsonc says where each applies. Plain JavaScript, because
- * Node 20 cannot load TypeScript.
+ * message says how to fix the code. .oxlintrc.jsonc says where each applies.
  */
 
 const sansIo =
@@ -72,6 +71,10 @@ export default {
     'no-excused-test': forbid(
       'MemberExpression[object.name=/^(it|test|describe)$/][property.name=/^(skip|only|todo|fails)$/], CallExpression[callee.name=/^(it|test|describe)$/] > ObjectExpression > Property[key.name=/^(retry|skip|only|todo|fails)$/]',
       'Every test runs, once: mend the test or the code.',
+    ),
+    'await-properties': forbid(
+      ':matches(ExpressionStatement, UnaryExpression) > CallExpression[callee.object.name="fc"][callee.property.name="assert"]',
+      'Await it, or the test passes although the property is false.',
     ),
     'no-sleep': forbid(
       'NewExpression[callee.name="Promise"] CallExpression[callee.name="setTimeout"]',

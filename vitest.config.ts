@@ -66,7 +66,7 @@ export default defineConfig({
     hookTimeout: hangMs,
     expect: { poll: { timeout: 60_000 } },
     // Keeps the transformed sources in node_modules, by their content: a run starts 10 to 30 s sooner.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     // Loading the sources again for each test file took a third of the time. So a test file must
     // not leave a listener, a timer or a changed global.
     isolate: false,

@@ -37,15 +37,13 @@ check_mutants() {
   step mutants $unhurried npm run mutants -- --fixed --workers 1 --part 1/288
 }
 
-# All quick tests, and the long ones that are not deferred. Then a few once more: with inline peers, and on the oldest Node.
+# All quick tests, and the long ones that are not deferred. Then a few once more, with inline peers.
 check_tests() {
   tests quick 1200 npm test --
   # These wait for real timeouts for most of their time, so two workers would leave the cores idle.
   # A project ignores the flag --maxWorkers.
   tests long 1800 env CONCLAVE_TEST_SAMPLE=true VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long
   tests inline 600 "${vitest[@]}" --project inline packages/conclave/test/{ensemble,standalone}.
-  on_oldest_node 600 --project quick --project long \
-    packages/storage/test/wal/recovery. packages/net/test/tcp/tcp-suite. packages/conclave/test/caller-stack.
 }
 
 # The package, installed from its tarball.
@@ -63,7 +61,7 @@ check_released() {
 # Faults of disks and networks, which need root, and the tests with a real PostgreSQL.
 check_faults() {
   tools "${for_faults[@]}" "$postgres" "$pgbouncer"
-  step faults 600 "${offline[@]}" CI=true npm run faults -- 'shared: killed all'
+  step faults 600 env CI=true npm run faults -- 'shared: killed all'
   step fencing 120 npm run test:fencing
   tests database 600 "${vitest[@]}" --project postgres
 }

@@ -28,21 +28,15 @@ short_all-scenarios() {
     "${vitest[@]}" --project simulated --testTimeout ${unhurried}000 --hookTimeout ${unhurried}000 .deferred.
 }
 
-# The deferred tests. Then some tests of whole peers with inline peers, and some of sockets and files on the oldest Node.
+# The deferred tests. Then some tests of whole peers with inline peers.
 short_all-tests() {
   tests deferred $hour env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long .deferred.
   tests inline 600 "${vitest[@]}" --project inline --shard "$(slice 6)"
-  on_oldest_node 600 --project quick --project long --shard "$(slice 6)" "${on_both_nodes[@]}"
 }
-
-readonly on_both_nodes=(
-  packages/{net,runtime}/ packages/storage/test/{wal,store}/ packages/conclave/test/{standalone,tls-ensemble,caller-stack,share/share}
-)
 
 long_all-tests() {
   tests all-long $((hour * 2 / 3)) env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long
   tests all-inline $((hour / 4)) "${vitest[@]}" --project inline
-  on_oldest_node $((hour / 4)) --project quick --project long "${on_both_nodes[@]}"
 }
 
 # Models, simulations and mutants
@@ -116,7 +110,7 @@ long_long-differentials() {
 
 short_all-crash-states() {
   tools "${compiler[@]}" strace:strace
-  step 'crash states' $unhurried "${offline[@]}" npm run crash-states -- --short --turn $seed
+  step 'crash states' $unhurried npm run crash-states -- --short --turn $seed
 }
 
 long_all-crash-states() {
@@ -126,7 +120,7 @@ long_all-crash-states() {
 
 short_all-faults() {
   tools "${for_faults[@]}"
-  step faults 900 "${offline[@]}" CI=true npm run faults -- --seed $seed --part "$(slice 16)"
+  step faults 900 env CI=true npm run faults -- --seed $seed --part "$(slice 16)"
 }
 
 long_all-faults() {
@@ -137,7 +131,7 @@ long_all-faults() {
 # Random faults, and fuzzing.
 short_soak() {
   tools "${for_faults[@]}"
-  step soak 900 "${offline[@]}" CI=true npm run faults -- --soak 1s --seed $seed
+  step soak 900 env CI=true npm run faults -- --soak 1s --seed $seed
   step fuzz 300 npm run fuzz -- --frames 5000 --seed $seed
 }
 
@@ -417,13 +411,13 @@ long_all-clients() {
 short_all-released() {
   tools "$postgres"
   step 'released examples' 1200 "${source[@]}" test/compat/released/run.ts
-  step 'stored data' 900 "${offline[@]}" npm run test:stored-data -- --short
+  step 'stored data' 900 npm run test:stored-data -- --short
 }
 
 long_all-released() {
   tools "$postgres"
   step 'released examples' 1200 "${source[@]}" test/compat/released/run.ts
-  step 'data of every release' $hour "${offline[@]}" npm run test:stored-data
+  step 'data of every release' $hour npm run test:stored-data
   step 'split keys' 1200 "${source[@]}" test/compat/released/split-keys/run.ts
 }
 
@@ -431,7 +425,7 @@ short_all-installs() { step 'another way to install' 1800 npm run test:install -
 long_all-installs() { step 'every way to install' $hour npm run test:install; }
 
 # Other runtimes, Windows under Wine, and development servers.
-short_hosts() { step hosts 900 npm run test:hosts -- $(pick 1 node-{20,24,26} bun deno permission nodemon nest-11); }
+short_hosts() { step hosts 900 npm run test:hosts -- $(pick 1 node bun deno permission nodemon nest-11); }
 
 long_hosts() {
   tools wine:wine wine64:/usr/lib/wine/wine64

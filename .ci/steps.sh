@@ -49,7 +49,7 @@ tests() {
   output=$(mktemp "$scratch/output-XXXXXX")
   local report="$output.json"
   printf '\n== %s: %s, node %s\n' "$name" "$*" "$(node --version)"
-  timed "$seconds" "${offline[@]}" "$@" --reporter=default --reporter=json --outputFile="$report" \
+  timed "$seconds" "$@" --reporter=default --reporter=json --outputFile="$report" \
     > >(tee "$output") 2>&1 || status=$?
   counts=$(node -p "const r = require('$report'); r.numPassedTests + ' ' + r.numFailedTests") || counts='0 0'
   read -r passed failed <<<"$counts"

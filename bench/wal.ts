@@ -37,7 +37,7 @@ const built = <Module>(name: string): Promise<Module> =>
   import(pathToFileURL(resolve(values.checkout, `packages/conclave/dist/${name}.js`)).href)
 const { join: joinService } = await built<typeof Recipes>('recipes')
 const { exportBackup } = await built<typeof Backup>('backup')
-// The peer's thread would inherit tsx and the conditions of the sources.
+// The peer's thread would inherit the conditions of the sources.
 process.execArgv = []
 
 // A checkpoint would add full pages at a moment that depends on the speed of the machine.

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { asOneFile } from '../../test/support/processes/one-file.ts'
 import type { WorkerOptions } from './worker.ts'
 
-/** With tsx, each start would take seconds on a busy machine. */
+/** From the sources, each start would take seconds on a busy machine. */
 const program = await asOneFile('examples/streams/worker.ts')
 /** The time that a worker has to end, before it is killed. */
 const endingMs = 6_000

@@ -2,11 +2,9 @@
 import { execFile, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { connect } from 'conclave'
 import { expect, onTestFinished, test } from 'vitest'
@@ -20,12 +18,8 @@ const failoverTest = 'examples/failover.test.ts'
 const pairTest = 'examples/pair.test.ts'
 const rolloutTest = 'examples/rollout.test.ts'
 
-/** Runs TypeScript, and the sources of this repository in place of built packages. */
-const flags = [
-  '--import',
-  pathToFileURL(createRequire(import.meta.url).resolve('tsx')).href,
-  '--conditions=@conclave/source',
-]
+/** Runs the sources of this repository in place of built packages. */
+const flags = ['--conditions=@conclave/source']
 
 /** Makes a project that has the packages of this one installed, and saves a program there. */
 async function projectWith(file: string, program: string): Promise<string> {

@@ -32,7 +32,7 @@ test.each(withNames)('every program that a seed picks from %s exists', (path) =>
       .split(' '),
   )
   // Some programs exist only with a database, or only without one.
-  const program = `tsx --conditions=@conclave/source ${path} --list`
+  const program = `node --conditions=@conclave/source ${path} --list`
   let unknown = [...new Set(words)].filter((word) => /^\w/.test(word))
   for (const variable of ['CLOUD=postgres', '']) {
     const listed = unknown.length > 0 ? output(`${variable} ${program}`).split(/\s/) : []

@@ -37,7 +37,7 @@ async function bundledProgram(path: string): Promise<string> {
     keepNames: true,
     platform: 'node',
     format: 'cjs',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@conclave/source'],
     write: false,
   })

@@ -15,7 +15,7 @@ import {
 import { Codec, defaultTransportLimits, FrameSplitter } from '@conclave/net'
 import { pageCodec } from '@conclave/storage'
 import { JuteReader, JuteWriter, readAcl, writeAcl } from '@conclave/zookeeper'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 // Loads the native part of msgpackr if it is installed, as an application may. It changes how
 // msgpackr decodes strings, but must not change our results.
 import 'msgpackr'
@@ -141,8 +141,8 @@ describe.each(Object.entries(ways))('text through %s', (_, carry) => {
     }
   })
 
-  test('text of any length is preserved, even if it begins with U+FEFF', () => {
-    fc.assert(
+  test('text of any length is preserved, even if it begins with U+FEFF', async () => {
+    await fc.assert(
       fc.property(anyProperText, fc.array(anyProperText, { maxLength: 3 }), (name, texts) => {
         carry({ path: `/${name}`, texts: [...texts, `\ufeff${name}`] })
       }),
@@ -151,8 +151,8 @@ describe.each(Object.entries(ways))('text through %s', (_, carry) => {
 })
 
 describe('unpaired surrogates', () => {
-  test('are refused anywhere in the text of an ACL', () => {
-    fc.assert(
+  test('are refused anywhere in the text of an ACL', async () => {
+    await fc.assert(
       fc.property(anyText, (text) => {
         const user = text.replaceAll(':', '')
         const asked = [{ permissions: 31, scheme: 'digest', id: `${user}:hash` }]

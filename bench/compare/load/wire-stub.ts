@@ -61,7 +61,7 @@ const server = createServer((socket) => {
   let isConnected = false
   socket.setNoDelay(true)
   socket.on('error', () => undefined)
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     rest = rest.length === 0 ? bytes : Buffer.concat([rest, bytes])
     for (let begins = equalRequests(rest); begins.length > 1; begins = equalRequests(rest)) {
       const end = begins.pop()

@@ -24,7 +24,7 @@ export class Wire {
   constructor(socket: Socket) {
     this.#socket = socket
     socket.setNoDelay(true)
-    socket.on('data', (bytes) => this.#take(bytes))
+    socket.on('data', (bytes: Buffer) => this.#take(bytes))
     socket.on('error', () => undefined)
     socket.on('close', () => this.#onClosed())
   }

@@ -4,15 +4,7 @@
  * It needs no other files, and runs wherever this Node runs.
  */
 import { execFileSync } from 'node:child_process'
-import {
-  copyFileSync,
-  mkdirSync,
-  mkdtempSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { mkdirSync, mkdtempSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -42,11 +34,6 @@ const workerAsAsset = withWorkerScript(
   () => "{ text: require('node:sea').getAsset('worker', 'utf8') }",
 )
 
-/** Runs a program with Node. Shows its output only if it fails. */
-function run(...args: readonly string[]): void {
-  execFileSync(process.execPath, args, { stdio: 'pipe' })
-}
-
 if (process.platform !== 'linux') {
   throw new Error(`the executable can only be built on Linux, this is ${process.platform}`)
 }
@@ -59,21 +46,15 @@ try {
   assets['worker'] = join(parts, 'worker.cjs')
   await build({ ...options, outfile: assets['worker'] })
   await build({ ...options, entryPoints: [join(here, '../src/main.ts')], outfile: main })
-  const output = join(parts, 'blob')
+  const output = join(parts, 'conclave')
   const settings = join(parts, 'settings.json')
   writeFileSync(
     settings,
     JSON.stringify({ main, output, assets, disableExperimentalSEAWarning: true }),
   )
-  run('--experimental-sea-config', settings)
-
-  const draft = join(parts, 'conclave')
-  copyFileSync(process.execPath, draft)
-  const inject = createRequire(import.meta.url).resolve('postject/dist/cli.js')
-  // The name and the marker that Node searches for in its own executable.
-  const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2'
-  run(inject, draft, 'NODE_SEA_BLOB', output, '--sentinel-fuse', fuse)
-  renameSync(draft, binary)
+  // Its output shows only if it fails.
+  execFileSync(process.execPath, ['--build-sea', settings], { stdio: 'pipe' })
+  renameSync(output, binary)
 } finally {
   rmSync(parts, { recursive: true })
 }

@@ -23,7 +23,7 @@ import { getEnvironmentData } from 'node:worker_threads'
  * fix.
  */
 export function loadAddon(asset: string): unknown {
-  const bytes = Buffer.from(getRawAsset(asset) as ArrayBuffer)
+  const bytes = Buffer.from(getRawAsset(asset))
   const uid = process.getuid?.() ?? 0
   const name = `conclave-${String(uid)}`
   const dir = getEnvironmentData('conclave:dir')

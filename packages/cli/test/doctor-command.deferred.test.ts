@@ -98,8 +98,8 @@ test('a value beyond its limit fails, and comes with a remedy', () => {
     max: 20,
     remedy,
   })
-  expect(findingJson(old)).toMatchObject({ ok: false, value: '18.20.8', min: '20.19.0' })
-  expect(findingCells(old)).toEqual(['Node.js', '18.20.8', 'at least 20.19.0'])
+  expect(findingJson(old)).toMatchObject({ ok: false, value: '24.23.0', min: '26.0.0' })
+  expect(findingCells(old)).toEqual(['Node.js', '24.23.0', 'at least 26.0.0'])
   expect(atMost(20, { ...slow, value: 20 }).ok).toBe(true)
   expect(atMost(20, { ...slow, value: null }).ok).toBe(false)
 })

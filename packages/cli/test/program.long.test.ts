@@ -58,8 +58,8 @@ test.each([
 })
 
 test('an old version of Node.js is named, with the one that is needed', () => {
-  expect(nodeFault('v18.20.8')).toBe('Node.js v18.20.8 is too old: install 20.19.0 or a newer one')
-  expect([nodeFault('v20.19.0'), nodeFault('v24.1.0')]).toEqual([undefined, undefined])
+  expect(nodeFault('v24.23.0')).toBe('Node.js v24.23.0 is too old: install 26.0.0 or a newer one')
+  expect([nodeFault('v26.0.0'), nodeFault('v27.1.0')]).toEqual([undefined, undefined])
 })
 
 test('bash completes commands and flags', async () => {

@@ -38,7 +38,7 @@ export const workerOptions = {
   bundle: true,
   platform: 'node',
   format: 'cjs',
-  target: 'node20.19',
+  target: 'node26',
   conditions: ['@conclave/source'],
   logLevel: 'warning',
 } satisfies BuildOptions

@@ -20,7 +20,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url)).replace(/[\\/]$/, '')
-const hasTools = existsSync(join(root, 'node_modules/tsx'))
+const hasTools = existsSync(join(root, 'node_modules/rollup'))
 
 /** test/package/install/fresh-clone.ts checks that these build the same bytes as all development dependencies. */
 const buildTools = [
@@ -29,7 +29,6 @@ const buildTools = [
   'esbuild',
   'rollup',
   'rollup-plugin-dts',
-  'tsx',
   'typescript',
   'typescript-native',
 ]
@@ -54,6 +53,7 @@ function installBuildTools(folder) {
   const versions = lock.packages[''].devDependencies
   const manifest = {
     devDependencies: Object.fromEntries(buildTools.map((name) => [name, versions[name]])),
+    overrides: { 'rollup-plugin-dts': { rollup: '$rollup' } },
   }
   const foreign = entries.filter(([path, { link }]) => path.startsWith('node_modules/') && !link)
   const packages = { '': manifest, ...Object.fromEntries(foreign) }

@@ -34,25 +34,18 @@ const root = fileURLToPath(new URL('../../../', import.meta.url))
 const dist = join(root, 'dist')
 
 interface Manifest {
-  readonly exports: Readonly<
-    Record<string, string | { '@conclave/source': string; import?: unknown }>
-  >
+  readonly exports: Readonly<Record<string, string | { '@conclave/source': string }>>
   readonly dependencies: Readonly<Record<string, string>>
   readonly peerDependencies: Readonly<Record<string, string>>
 }
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest
 
-/** What the ES modules use of the CommonJS files. It is a file in `dist`, and no export. */
-const parts = { 'nest-parts': join(root, 'packages/conclave/src/adapters/nest-parts.ts') }
-/** The sources of the exports, by the names that they have in `dist`: all as CommonJS, one also as an ES module (ADR 0022). */
-const entries: Record<string, string> = { ...parts }
-const moduleEntries: Record<string, string> = {}
+/** The sources of the exports, by the names that they have in `dist`. */
+const entries: Record<string, string> = {}
 for (const target of Object.values(manifest.exports)) {
   const source = typeof target === 'string' ? undefined : target['@conclave/source']
   const name = /([\w-]+)\.ts$/.exec(source ?? '')?.[1]
-  if (typeof target === 'string' || source === undefined || name === undefined) continue
-  entries[name] = join(root, source)
-  if (target.import !== undefined) moduleEntries[name] = join(root, source)
+  if (source !== undefined && name !== undefined) entries[name] = join(root, source)
 }
 
 const external = [
@@ -61,13 +54,6 @@ const external = [
     (name) => new RegExp(`^${name}(/|$)`),
   ),
 ]
-
-/** Leaves our CommonJS files outside the ES modules, so that every class exists once. */
-const outside: Plugin = {
-  name: 'outside',
-  resolveId: (target) =>
-    target.endsWith('/nest-parts.ts') ? { id: './nest-parts.cjs', external: true } : null,
-}
 
 /** Returns the source that an import names, if it names one of our packages. */
 function sourceOfPackage(target: string): string | undefined {
@@ -116,7 +102,7 @@ const sources: Plugin = {
     if (!path.endsWith('.ts')) return null
     return transform(code, {
       loader: 'ts',
-      target: 'node20.19',
+      target: 'node26',
       sourcefile: path,
       sourcemap: true,
     })
@@ -168,7 +154,7 @@ function failOnWarning(warning: RollupLog): never {
   throw new Error(warning.message)
 }
 
-async function bundleProgram(): Promise<readonly RollupOutput[]> {
+async function bundleProgram(): Promise<RollupOutput> {
   const bundle = await rollup({
     input: {
       ...entries,
@@ -183,7 +169,7 @@ async function bundleProgram(): Promise<readonly RollupOutput[]> {
     preserveEntrySignatures: 'strict',
     onwarn: failOnWarning,
   })
-  const common = await bundle.generate({
+  const output = await bundle.generate({
     dir: dist,
     format: 'cjs',
     entryFileNames: '[name].cjs',
@@ -195,15 +181,7 @@ async function bundleProgram(): Promise<readonly RollupOutput[]> {
     dynamicImportInCjs: false,
   })
   await bundle.close()
-  const modules = await rollup({
-    input: moduleEntries,
-    external,
-    plugins: [outside, sources],
-    onwarn: failOnWarning,
-  })
-  const imported = await modules.generate({ dir: dist, entryFileNames: '[name].mjs', ...withMaps })
-  await modules.close()
-  return [common, imported]
+  return output
 }
 
 /** Writes the declarations of every source into `folder`. Types are checked by `npm run check:types`. */
@@ -215,13 +193,14 @@ async function emitDeclarations(folder: string): Promise<void> {
   if (compiler.exitCode !== 0) throw new Error('tsc could not write the declarations')
 }
 
-async function bundleTypes(folder: string): Promise<readonly RollupOutput[]> {
+async function bundleTypes(folder: string): Promise<RollupOutput> {
   await emitDeclarations(folder)
   const declarationOf = (source: string): string => source.replace(/\.ts$/, '.d.ts')
   const moved = (source: string): string => declarationOf(join(folder, relative(root, source)))
   // Given sources, the plugin would compile them itself.
-  const inputOf = (named: Record<string, string>): Record<string, string> =>
-    Object.fromEntries(Object.entries(named).map(([name, source]) => [name, moved(source)]))
+  const input = Object.fromEntries(
+    Object.entries(entries).map(([name, source]) => [name, moved(source)]),
+  )
   const declarations: Plugin = {
     name: 'declarations',
     resolveId(target, importer) {
@@ -230,20 +209,12 @@ async function bundleTypes(folder: string): Promise<readonly RollupOutput[]> {
       return importer === undefined ? null : declarationOf(join(importer, '..', target))
     },
   }
-  const plugins = [declarations, dts()]
-  const bundle = await rollup({ input: inputOf(entries), external, plugins })
+  const bundle = await rollup({ input, external, plugins: [declarations, dts()] })
   // A shared chunk is named after a module, without its last extension only.
   const names = ({ name }: { name: string }): string => `${name.replace(/\.d$/, '')}.d.cts`
-  const common = await bundle.generate({ dir: dist, entryFileNames: names, chunkFileNames: names })
+  const output = await bundle.generate({ dir: dist, entryFileNames: names, chunkFileNames: names })
   await bundle.close()
-  const modules = await rollup({
-    input: inputOf(moduleEntries),
-    external,
-    plugins: [outside, ...plugins],
-  })
-  const imported = await modules.generate({ dir: dist, entryFileNames: '[name].d.mts' })
-  await modules.close()
-  return [common, imported]
+  return output
 }
 
 /**
@@ -273,8 +244,8 @@ function writeDist(outputs: readonly RollupOutput[]): void {
 
 /** Programs outside the repository load `packages/conclave/dist/*.js` and run `packages/cli/dist/main.js`. */
 function writeForwards(): void {
-  for (const name of Object.keys(entries).filter((one) => !(one in parts))) {
-    const text = `export * from '../../../dist/${name}.${name in moduleEntries ? 'mjs' : 'cjs'}'\n`
+  for (const name of Object.keys(entries)) {
+    const text = `export * from '../../../dist/${name}.cjs'\n`
     for (const type of ['js', 'd.ts'])
       write(join(root, `packages/conclave/dist/${name}.${type}`), text)
   }
@@ -286,7 +257,7 @@ async function build(): Promise<void> {
   const inputs = hashOfInputs()
   const scratch = mkdtempSync(join(tmpdir(), 'conclave-types-'))
   try {
-    writeDist((await Promise.all([bundleTypes(scratch), bundleProgram()])).flat())
+    writeDist(await Promise.all([bundleTypes(scratch), bundleProgram()]))
   } finally {
     rmSync(scratch, { recursive: true })
   }

@@ -10,6 +10,6 @@ export {
   type ConclaveHealthResult,
   type ConclaveModuleAsyncOptions,
 } from './adapters/nest-module.ts'
-export type { AdapterOptions, HostedAppOptions } from './adapters/nest-parts.ts'
+export type { AdapterOptions, HostedAppOptions } from './adapters/hosted-app.ts'
 export { Once, type OnceJobOptions } from './adapters/once-jobs.ts'
 export { QueueWorker, type QueueWorkerOptions } from './adapters/queue-workers.ts'

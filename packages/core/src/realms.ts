@@ -13,7 +13,7 @@ function tagOf(value: unknown): string {
 
 /** Returns true for an `Error` or a `DOMException`. */
 export function isError(value: unknown): value is Error {
-  return value instanceof Error || /^\[object (Error|DOMException)\]$/.test(tagOf(value))
+  return value instanceof Error || Error.isError(value)
 }
 
 /** Returns true for a `Uint8Array`, including a `Buffer`. */

@@ -1,17 +1,17 @@
 /** Compares `Fifo`, a ring buffer, with an array. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, test } from 'vitest'
 import { Fifo } from '../src/fifo.ts'
 
 describe('fifo', () => {
-  test('a Fifo has the same items as an array after any sequence of push, shift and keep', () => {
+  test('a Fifo has the same items as an array after any sequence of push, shift and keep', async () => {
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.integer({ min: 1, max: 2_000 }).map((count) => ['push', count]) },
       { weight: 6, arbitrary: fc.integer({ min: 1, max: 2_000 }).map((count) => ['shift', count]) },
       { weight: 1, arbitrary: fc.integer({ min: 2, max: 5 }).map((modulus) => ['keep', modulus]) },
     ) as fc.Arbitrary<['push' | 'shift' | 'keep', number]>
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
         const fifo = new Fifo<number>()
         let model: number[] = []

@@ -1,9 +1,9 @@
 /** The columns of the log's indexes. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { NumberColumn } from '../src/number-column.ts'
 
-test('a column behaves like an array, across its blocks', () => {
+test('a column behaves like an array, across its blocks', async () => {
   const step = fc.tuple(fc.constantFrom('push', 'keep', 'drop'), fc.nat(1_500))
   const property = fc.property(fc.array(step), (steps) => {
     const [column, model] = [new NumberColumn(Float64Array), [] as number[]]
@@ -17,5 +17,5 @@ test('a column behaves like an array, across its blocks', () => {
     expect(Array.from({ length: column.size }, (_, at) => column.at(at))).toEqual(model)
     expect(column.countUpTo(next - 700)).toBe(model.filter((one) => one <= next - 700).length)
   })
-  fc.assert(property, { numRuns: 30 })
+  await fc.assert(property, { numRuns: 30 })
 })

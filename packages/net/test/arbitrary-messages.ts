@@ -10,24 +10,24 @@ import type {
   Zxid,
 } from '@conclave/core/internal'
 import { maxPeerId, readLeaseMs } from '@conclave/core/internal'
-import fc, { type Arbitrary } from 'fast-check'
+import * as fc from 'fast-check'
 import { samplePage } from './suite.ts'
 
 type Of<T extends Message['type']> = Extract<Message, { type: T }>
 
 /** Makes objects with the prototype of a literal, as decoded messages have it. */
-function record<T>(fields: { [K in keyof T]: Arbitrary<T[K]> }): Arbitrary<T> {
+function record<T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record(fields, { noNullPrototype: true })
 }
 
 const count = fc.oneof(fc.nat(200), fc.maxSafeNat())
-const zxid = count as Arbitrary<Zxid>
-const session = count as Arbitrary<SessionId>
+const zxid = count as fc.Arbitrary<Zxid>
+const session = count as fc.Arbitrary<SessionId>
 const epoch = fc.nat(2 ** 21 - 1)
 const crc = fc.nat(0xffff_ffff)
 const peer = fc.nat(255)
 const version = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 })
-const pageEnd: Arbitrary<PageEnd> = record({ last: zxid, crc })
+const pageEnd: fc.Arbitrary<PageEnd> = record({ last: zxid, crc })
 const path = fc.string({ unit: 'grapheme', maxLength: 80 }).map((name) => `/${name}`)
 const bytes = fc.uint8Array({ maxLength: 200 })
 const data = fc.option(bytes, { nil: null })
@@ -56,7 +56,7 @@ const deletion = record({ type: fc.constant('delete' as const), path, version })
 const check = record({ type: fc.constant('check' as const), path, version })
 
 const operations: {
-  readonly [T in Operation['type']]: Arbitrary<Extract<Operation, { type: T }>>
+  readonly [T in Operation['type']]: fc.Arbitrary<Extract<Operation, { type: T }>>
 } = { create, set, delete: deletion, check }
 
 const members = fc.array(
@@ -83,7 +83,7 @@ const members = fc.array(
 )
 
 const requests: {
-  readonly [T in WriteRequest['type']]: Arbitrary<Extract<WriteRequest, { type: T }>>
+  readonly [T in WriteRequest['type']]: fc.Arbitrary<Extract<WriteRequest, { type: T }>>
 } = {
   create: fc.tuple(create, fc.boolean()).map(([one, parents]) => ({ ...one, parents })),
   set,
@@ -107,7 +107,7 @@ const requests: {
   }),
 }
 
-const forwarded: Arbitrary<ForwardedRequest> = record({
+const forwarded: fc.Arbitrary<ForwardedRequest> = record({
   session,
   requestId: count,
   hostedSince: zxid,
@@ -115,7 +115,7 @@ const forwarded: Arbitrary<ForwardedRequest> = record({
   request: fc.oneof(...Object.values(requests)),
 })
 
-const configuration: Arbitrary<Configuration> = record({
+const configuration: fc.Arbitrary<Configuration> = record({
   ensembleId: count,
   version: count,
   members,
@@ -124,12 +124,12 @@ const configuration: Arbitrary<Configuration> = record({
 /** Fills in the type of a message. */
 function message<T extends Message['type']>(
   type: T,
-  fields: { readonly [K in Exclude<keyof Of<T>, 'type'>]: Arbitrary<Of<T>[K]> },
-): Arbitrary<Of<T>> {
-  return record({ type: fc.constant(type), ...fields }) as unknown as Arbitrary<Of<T>>
+  fields: { readonly [K in Exclude<keyof Of<T>, 'type'>]: fc.Arbitrary<Of<T>[K]> },
+): fc.Arbitrary<Of<T>> {
+  return record({ type: fc.constant(type), ...fields }) as unknown as fc.Arbitrary<Of<T>>
 }
 
-const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
+const messages: { readonly [T in Message['type']]: fc.Arbitrary<Of<T>> } = {
   notification: message('notification', {
     role: fc.constantFrom('looking', 'leader', 'follower', 'observer'),
     round: count,
@@ -260,4 +260,4 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
 }
 
 /** Any message of any type. */
-export const anyMessage: Arbitrary<Message> = fc.oneof(...Object.values(messages))
+export const anyMessage: fc.Arbitrary<Message> = fc.oneof(...Object.values(messages))

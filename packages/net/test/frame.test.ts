@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { crc32 } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import {
@@ -48,11 +48,11 @@ describe('frames', () => {
     }
   })
 
-  test('frames arrive as they were sent, for reads of any size', () => {
+  test('frames arrive as they were sent, for reads of any size', async () => {
     const names = fc.constantFrom<FrameName>('control', 'page', 'liveness')
     const frame = fc.record({ name: names, body: fc.uint8Array({ minLength: 1, maxLength: 100 }) })
     const cuts = fc.array(fc.nat(60), { minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(frame), cuts, (frames, sizes) => {
         const bytes = Buffer.concat(frames.map(({ name, body }) => encodeFrame(name, body)))
         const reads: Uint8Array[] = []

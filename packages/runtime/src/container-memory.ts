@@ -22,7 +22,7 @@ export interface MemorySystem {
   /** Returns the text of a file, or `undefined`. */
   read(path: string): string | undefined
   readonly totalBytes: number
-  /** The limit that Node.js has found, or 0, or `undefined` in Node 20. It can be a soft limit, which kills nobody. */
+  /** The limit that Node.js has found, or 0. It can be a soft limit, which kills nobody. */
   constrainedBytes(): number
   residentBytes(): number
 }

@@ -20,7 +20,7 @@ import {
   type Txn,
   type Zxid,
 } from '@conclave/core/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** Makes plain objects, as the core does. */
 function record<T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {

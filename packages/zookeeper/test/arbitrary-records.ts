@@ -1,5 +1,5 @@
 /** Every record of the protocol: random values of it, and how it is written and read. */
-import fc, { type Arbitrary } from 'fast-check'
+import * as fc from 'fast-check'
 import {
   expiredResponse,
   longOf,
@@ -93,14 +93,14 @@ import {
 /** A record without its type: reading must return the written value. */
 export interface RecordKind {
   readonly name: string
-  readonly any: Arbitrary<unknown>
+  readonly any: fc.Arbitrary<unknown>
   readonly write: (writer: JuteWriter, value: unknown) => void
   readonly read: (reader: JuteReader) => unknown
 }
 
 function kind<T>(
   name: string,
-  any: Arbitrary<T>,
+  any: fc.Arbitrary<T>,
   write: (writer: JuteWriter, value: T) => void,
   read: (reader: JuteReader) => unknown,
 ): RecordKind {

@@ -1,5 +1,5 @@
 /** The format of fields and frames, byte by byte. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   expiredResponse,
@@ -72,8 +72,8 @@ describe('fields', () => {
     }
   })
 
-  test('each long has only one form, so longs can be compared', () => {
-    fc.assert(
+  test('each long has only one form, so longs can be compared', async () => {
+    await fc.assert(
       fc.property(anyLong, anyLong, (a, b) => {
         expect(longOf(BigInt(a))).toBe(a)
         expect(a < b).toBe(BigInt(a) < BigInt(b))
@@ -81,8 +81,8 @@ describe('fields', () => {
     )
   })
 
-  test('short and long strings are written as UTF-8', () => {
-    fc.assert(
+  test('short and long strings are written as UTF-8', async () => {
+    await fc.assert(
       fc.property(anyText, (text) => {
         const bytes = Buffer.from(text)
         const length = Buffer.alloc(4)
@@ -233,9 +233,9 @@ describe('frames', () => {
     return hex
   }
 
-  test('frames arrive whole and in order, however the reads divide them', () => {
+  test('frames arrive whole and in order, however the reads divide them', async () => {
     const frame = fc.array(fc.boolean(), { maxLength: maxBytes })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.oneof({ maxDepth: 0 }, fc.array(fc.boolean(), { maxLength: 9 }), frame), {
           maxLength: 8,

@@ -1,5 +1,5 @@
 /** Every record of the protocol: written and read, corrupt, and replaced by random bytes. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { JuteReader, JuteWriter, MalformedError } from '@conclave/zookeeper'
 import { recordKinds, type RecordKind } from './arbitrary-records.ts'
@@ -25,8 +25,8 @@ function readOrRefuse({ read }: RecordKind, bytes: Buffer): unknown {
 }
 
 describe.each(recordKinds)('$name', (kind) => {
-  test('reading returns the written value and uses every byte', () => {
-    fc.assert(
+  test('reading returns the written value and uses every byte', async () => {
+    await fc.assert(
       fc.property(kind.any, (value) => {
         const reader = new JuteReader()
         reader.reset(written(kind, value))
@@ -37,9 +37,9 @@ describe.each(recordKinds)('$name', (kind) => {
     )
   })
 
-  test('a corrupt record is read or refused, and never read past its frame', () => {
+  test('a corrupt record is read or refused, and never read past its frame', async () => {
     const change = fc.record({ at: fc.nat(), byte: fc.nat(255) })
-    fc.assert(
+    await fc.assert(
       fc.property(
         kind.any,
         fc.array(change, { minLength: 1, maxLength: 4 }),
@@ -56,8 +56,8 @@ describe.each(recordKinds)('$name', (kind) => {
     )
   })
 
-  test('random bytes are read or refused', () => {
-    fc.assert(
+  test('random bytes are read or refused', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         readOrRefuse(kind, Buffer.from(bytes))
       }),

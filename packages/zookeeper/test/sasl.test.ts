@@ -1,5 +1,5 @@
 /** DIGEST-MD5 and JAAS files: known answers, and random input for their parsers. `FUZZ_RUNS=1000000` runs longer. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { JaasSyntaxError, parseJaas, SaslLogin, SaslUsers } from '@conclave/zookeeper'
 import { parseDirectives } from '../src/sasl/directives.ts'
@@ -63,7 +63,7 @@ describe('DIGEST-MD5', () => {
     }
   })
 
-  test('any name and password work', () => {
+  test('any name and password work', async () => {
     const text = fc.string({ unit: character, minLength: 1 })
     const property = fc.property(fc.oneof(text, fc.string()), text, (name, password) => {
       const server = new SaslUsers([[name, [password]]])
@@ -72,28 +72,28 @@ describe('DIGEST-MD5', () => {
       expect(verdict).toMatchObject({ type: 'accepted', user: name })
       expect('token' in verdict && answer.isConfirmedBy(verdict.token)).toBe(true)
     })
-    fc.assert(property, runs)
+    await fc.assert(property, runs)
   })
 
   const pieces = ['', '"', '\\', ',', '=', ' ', ',authzid="bob"', 'bob', '"'.repeat(5_000)]
 
-  test('a corrupt response is refused, unless its hash and its user are intact', () => {
+  test('a corrupt response is refused, unless its hash and its user are intact', async () => {
     const [hash = ''] = /[0-9a-f]{32}/.exec(response) ?? []
     const property = fc.property(damaged(response, pieces), (text) => {
       const verdict = users.verify(nonce, bytes(text))
       const isIntact = textOf(bytes(text)).includes(hash)
       return verdict.type === 'refused' || (verdict.user === 'ann' && isIntact)
     })
-    fc.assert(property, runs)
+    await fc.assert(property, runs)
   })
 
-  test('a client never sends its password, whatever the challenge is', () => {
+  test('a client never sends its password, whatever the challenge is', async () => {
     const login = new SaslLogin('ann', 'f00dfeed!')
     const property = fc.property(damaged(textOf(challenge), pieces), (text) => {
       const answer = login.respond(bytes(text))
       return answer === undefined || !textOf(answer.token).includes('f00dfeed!')
     })
-    fc.assert(property, runs)
+    await fc.assert(property, runs)
   })
 })
 
@@ -132,7 +132,7 @@ lines. */ KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule 
     expect(() => parseJaas(text)).toThrow(expect.objectContaining({ line }))
   })
 
-  test('that is corrupt is read or refused, and no error shows a password', () => {
+  test('that is corrupt is read or refused, and no error shows a password', async () => {
     const pieces = ['', '"', "'", '\\', '{', '}', ';', '=', '/*', '*/', '//', '\n', ' ']
     const property = fc.property(damaged(file, pieces), (text) => {
       try {
@@ -141,7 +141,7 @@ lines. */ KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule 
         return error instanceof JaasSyntaxError && !error.message.includes('f00d')
       }
     })
-    fc.assert(property, runs)
+    await fc.assert(property, runs)
   })
 
   test.each(['"', '"\\', '/*', '/* ', 'a', ' ', 'a{};'])(

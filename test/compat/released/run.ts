@@ -60,7 +60,7 @@ async function checkFirstSteps(): Promise<void> {
 compile()
 await checkFirstSteps()
 for (const path of paths.filter((one) => one.endsWith('.test.ts')))
-  await run('node', ['--import', 'tsx', '--test', path], { cwd: folder })
+  await run('node', ['--test', path], { cwd: folder })
 await checkReportJob(project, ['node'], read('examples/report-job.ts'))
 await checkHosts(project, '', read)
 console.log(`the examples of ${lastRelease} compile and run`)

@@ -27,7 +27,7 @@ export class WireClient {
         this.#give('closed')
       })
     })
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer<ArrayBuffer>) => {
       this.#bytes = this.#bytes.length === 0 ? chunk : Buffer.concat([this.#bytes, chunk])
       this.#cut()
     })

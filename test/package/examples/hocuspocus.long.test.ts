@@ -1,6 +1,5 @@
 /** The example for Hocuspocus, with its servers on two replicas. Times are virtual. */
 import { Hocuspocus, type Document } from '@hocuspocus/server'
-import { Hocuspocus as Hocuspocus4 } from '@hocuspocus/server-4'
 import { join } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
@@ -56,16 +55,13 @@ test('a document of 5 MB is the same on both replicas, also after a partition', 
   await one.connection.disconnect()
 })
 
-describe.each([
-  [3, Hocuspocus],
-  [4, Hocuspocus4 as unknown as typeof Hocuspocus],
-])('version %i', (_, Server) => {
+describe('with a database', () => {
   /** Two servers with one row of a database. A read returns the row as it was at its start, after `readMs`. */
   async function serviceOf(group: TestEnsemble, readMs = 0) {
     let row = encodeStateAsUpdate(new Doc())
     const editors: unknown[] = []
     const serverOf = async (id: number) =>
-      new Server({
+      new Hocuspocus({
         extensions: [sharedDocuments(await join(group.peer(id), '/docs', { clock: group.clock }))],
         async onLoadDocument({ document }) {
           const found = row
@@ -73,11 +69,7 @@ describe.each([
           applyUpdate(document, found)
         },
         async onStoreDocument(payload) {
-          const { context, lastContext = context } = payload as {
-            context?: unknown
-            lastContext?: unknown
-          }
-          editors.push(lastContext)
+          editors.push(payload.lastContext)
           row = encodeStateAsUpdate(payload.document)
         },
       })

@@ -126,7 +126,7 @@ async function writeExample(project: Project, name: string, text: string): Promi
         `, ${key}, join: { ${join === undefined ? '' : '...join, '}waitForSession: true } })]`,
     )
   const tsconfigRaw = { compilerOptions: { experimentalDecorators: true } }
-  const { code } = await transform(source, { loader: 'ts', target: 'node20.19', tsconfigRaw })
+  const { code } = await transform(source, { loader: 'ts', target: 'node26', tsconfigRaw })
   project.write(`${name}.mjs`, code)
 }
 

@@ -1,5 +1,5 @@
 /** Runs random programs, and shrinks the first one that fails. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describeProgram, type Program } from './program.ts'
 import { program } from './programs.ts'
 import type { Reached } from './reached.ts'
@@ -20,23 +20,34 @@ export interface Failure {
 const shrinkMs = 30_000
 
 /** Checks this many programs of a seed, or only the one at `path`. Returns `null` if none fails. */
-export function checkPrograms(
+export async function checkPrograms(
   seed: number,
   count: number,
   reached: Reached,
   path?: string,
-): Failure | null {
+): Promise<Failure | null> {
   const property = fc.property(program, (one) => {
     runProgram(one, reached)
   })
-  // With fast-check's bias towards small values, programs would never fill a tree.
-  const how = { seed, numRuns: count, noBias: true, ...(path !== undefined && { path }) }
-  const found = fc.check(property, { ...how, endOnFailure: true })
+  const how = { seed, numRuns: count, ...(path !== undefined && { path }) }
+  const found = await check(property, { ...how, endOnFailure: true })
   if (!found.failed) return null
   if (path !== undefined) return failureOf(seed, found)
   const from = found.counterexamplePath ?? ''
-  const smaller = { ...how, path: from, interruptAfterTimeLimit: shrinkMs }
-  return failureOf(seed, fc.check(property, smaller))
+  const smaller = { ...how, path: from, plugins: [fc.interruptAfterTimeLimit(shrinkMs)] }
+  const shrunk = await check(property, smaller)
+  return failureOf(seed, shrunk.counterexample === null ? found : shrunk)
+}
+
+/** Like `fc.assert`, but returns the outcome. */
+async function check(
+  property: fc.Property<[Program]>,
+  how: fc.Parameters<[Program]>,
+): Promise<fc.RunDetails<[Program]>> {
+  const outcome = Promise.withResolvers<fc.RunDetails<[Program]>>()
+  const plugins = [...(how.plugins ?? []), () => ({ onAllRunsComplete: outcome.resolve })]
+  await fc.assert(property, { ...how, plugins, noDefaultPlugins: true })
+  return outcome.promise
 }
 
 function failureOf(seed: number, details: fc.RunDetails<[Program]>): Failure {

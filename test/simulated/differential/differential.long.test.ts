@@ -5,8 +5,8 @@ import { counterExamples } from './counter-examples.ts'
 import { expected, Reached } from './reached.ts'
 import { runProgram } from './run-program.ts'
 
-test('random programs have the same results in the core and in the model', () => {
-  const failure = checkPrograms(1, 160, new Reached())
+test('random programs have the same results in the core and in the model', async () => {
+  const failure = await checkPrograms(1, 160, new Reached())
   expect(failure === null ? '' : describeFailure(failure)).toBe('')
 })
 

@@ -2,7 +2,7 @@
  * Random programs. They use few short names, so that requests collide, and fail in every possible
  * way.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { AclEntry, CreateMode, Identity } from '@conclave/core/internal'
 import type { Command, Program, Step, Write } from './program.ts'
 

@@ -15,7 +15,7 @@ import type {
   Txn,
   Zxid,
 } from '@conclave/core/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { TestPeers, wordsOf } from '../../../packages/core/test/host/test-peers.ts'
 import { inOneOrder, decide } from '../simulator/src/model/decide.ts'
@@ -272,8 +272,8 @@ function wordOfResult(txn: Txn): string {
 
 // Seconds of work, and more on a busy machine.
 describe('resending against the history', () => {
-  test('R2, R4, C1, C5, S7: no write is lost, repeated or answered wrongly when leaders or hosts change', () => {
-    fc.assert(
+  test('R2, R4, C1, C5, S7: no write is lost, repeated or answered wrongly when leaders or hosts change', async () => {
+    await fc.assert(
       fc.property(
         fc.array(happening, { maxLength: 100, size: 'max' }),
         peer,

@@ -52,11 +52,11 @@ const seed = numberOf('seed')
 const jobs = numberOf('jobs')
 
 /** Runs every portion of one process: each has one in `jobs`. */
-function* runShare(share: number): Generator<Portion> {
+async function* runShare(share: number): AsyncGenerator<Portion> {
   for (let index = share; index * portion < programs; index += jobs) {
     const count = Math.min(portion, programs - index * portion)
     const reached = new Reached()
-    const failure = checkPrograms(seed + index, count, reached)
+    const failure = await checkPrograms(seed + index, count, reached)
     yield { programs: count, reached: [...reached.counts], failure }
     if (failure !== null) return
   }
@@ -114,19 +114,19 @@ async function runAll(): Promise<number> {
   return Math.max(report.finish(), code)
 }
 
-function replay(path: string): number {
-  const failure = checkPrograms(seed, 1, new Reached(), path)
+async function replay(path: string): Promise<number> {
+  const failure = await checkPrograms(seed, 1, new Reached(), path)
   console.log(failure === null ? 'core and model agree now' : describeFailure(failure))
   return failure === null ? 0 : 1
 }
 
-if (values.replay !== undefined) process.exitCode = replay(values.replay)
+if (values.replay !== undefined) process.exitCode = await replay(values.replay)
 else if (values.share !== undefined) {
   await workAsShare(runShare(Number(values.share)))
 } else if (jobs > 1) {
   process.exitCode = await runAll()
 } else {
   const report = new Report()
-  for (const told of runShare(0)) report.add(told)
+  for await (const told of runShare(0)) report.add(told)
   process.exitCode = report.finish()
 }

@@ -70,7 +70,7 @@ export async function buildProgram(
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@conclave/source'],
     external: [
       ...cloudSdks,

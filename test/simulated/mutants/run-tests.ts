@@ -16,7 +16,6 @@ process.env['CONCLAVE_SEARCH_MS'] = '600000'
 
 let changed: ReadonlyMap<string, string> = new Map()
 const vitest = await createVitest(
-  'test',
   {
     root,
     watch: false,
@@ -25,7 +24,7 @@ const vitest = await createVitest(
     // Nothing of the previous mutant may remain in a process.
     isolate: true,
     // That cache knows a file by its text on disk, which a mutant does not change.
-    experimental: { fsModuleCache: false },
+    fsModuleCache: false,
     testTimeout: 120_000,
   },
   {

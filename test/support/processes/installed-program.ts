@@ -23,7 +23,7 @@ export function installedProject(): Promise<Project> {
   return (installed ??= install())
 }
 
-/** Puts the program into that project, once. Processes that are started after this call do not use tsx. */
+/** Puts the program into that project, once. Processes that are started after this call do not inherit its conditions. */
 export function installedProgram(entry: string): Promise<URL> {
   const program = programs.get(entry) ?? bundle(entry)
   programs.set(entry, program)

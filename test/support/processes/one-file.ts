@@ -1,6 +1,6 @@
 /**
- * Bundles a program of the repository into one file that node can run. With tsx, each process would
- * start seconds later and run a sixth slower.
+ * Bundles a program of the repository into one file that node can run. From the sources, each process would
+ * start a second later.
  */
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -26,7 +26,7 @@ export function bundled(entry: string, sources?: Sources): Promise<string> {
   return program
 }
 
-/** The same for a command of the repository. Processes that it starts after this call do not use tsx. */
+/** The same for a command of the repository. Processes that it starts after this call do not inherit its conditions. */
 export async function asOneFile(entry: string): Promise<URL> {
   const file = await bundled(entry)
   process.execArgv = ['--enable-source-maps']

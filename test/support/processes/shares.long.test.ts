@@ -9,8 +9,6 @@ import { until } from './waiting.ts'
 
 /** Each test starts processes that compile their sources. */
 const directory = mkdtempSync(join(tmpdir(), 'conclave-shares-'))
-// The programs of these tests are TypeScript sources.
-process.execArgv.push('--import', import.meta.resolve('tsx'))
 afterAll(() => rmSync(directory, { recursive: true }))
 
 /** Writes a program that works as a share. `work` is the expression for its results. */

@@ -46,12 +46,14 @@ export function startShares(
  * Called in such a process: does the work piece by piece and reports each result. Ends when the
  * command has ended.
  */
-export async function workAsShare(pieces: Iterable<unknown>): Promise<void> {
+export async function workAsShare(
+  pieces: Iterable<unknown> | AsyncIterable<unknown>,
+): Promise<void> {
   process.on('disconnect', () => process.exit(1))
-  for (const piece of pieces) {
+  for await (const piece of pieces) {
     process.send?.(piece)
     await setImmediate()
   }
   process.removeAllListeners('disconnect')
-  process.disconnect()
+  process.disconnect?.()
 }

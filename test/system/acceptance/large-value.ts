@@ -100,7 +100,7 @@ async function bundled(): Promise<URL> {
 }
 
 function commandOf(program: URL, options: ValueProcessOptions): string[] {
-  // Without the options of this Node: a bundle needs no tsx.
+  // Without the options of this Node: a bundle needs none.
   return [process.execPath, ...nodeCommand(program, JSON.stringify(options)).slice(-2)]
 }
 

@@ -3,7 +3,7 @@
  * (packages/zookeeper/test/traffic), every request with arbitrary values, and changed versions of
  * both.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { readFileSync } from 'node:fs'
 import { JuteWriter, opcodes, writeRequestHeader } from '@conclave/zookeeper'
 import { recordKinds } from '../../../packages/zookeeper/test/arbitrary-records.ts'
@@ -29,12 +29,12 @@ export interface ClientCorpus {
   readonly greetings: readonly Buffer[]
 }
 
-export function clientCorpus(seed: number): ClientCorpus {
+export async function clientCorpus(seed: number): Promise<ClientCorpus> {
   const recorded = clients.flatMap((client) => recordedFrames(client))
   const isGreeting = ({ length }: Buffer): boolean => handshakeBytes.includes(length)
   return {
     greetings: recorded.filter(isGreeting),
-    requests: [...recorded.filter((one) => !isGreeting(one)), ...arbitraryRequests(seed)],
+    requests: [...recorded.filter((one) => !isGreeting(one)), ...(await arbitraryRequests(seed))],
   }
 }
 
@@ -49,12 +49,13 @@ function recordedFrames(client: string): Buffer[] {
     .map(([, , hex = '']) => Buffer.from(hex, 'hex'))
 }
 
-function arbitraryRequests(seed: number): Buffer[] {
+async function arbitraryRequests(seed: number): Promise<Buffer[]> {
   const byName = new Map<string, number>(Object.entries(opcodes))
-  return recordKinds.flatMap(({ name, any, write }) => {
+  const kinds = recordKinds.map(async ({ name, any, write }) => {
     const opcode = byName.get(name)
     if (opcode === undefined) return []
-    return fc.sample(any, { seed, numRuns: arbitraryPerKind }).map((value, index) => {
+    const values = await fc.sample(any, { seed, numRuns: arbitraryPerKind })
+    return values.map((value, index) => {
       const writer = new JuteWriter()
       writer.begin()
       writeRequestHeader(writer, index + 1, opcode)
@@ -63,6 +64,7 @@ function arbitraryRequests(seed: number): Buffer[] {
       return Buffer.from(writer.take().subarray(4))
     })
   })
+  return (await Promise.all(kinds)).flat()
 }
 
 /**

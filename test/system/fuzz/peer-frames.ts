@@ -2,7 +2,7 @@
  * Frames for the port of peers: every message with arbitrary values, and unreadable versions of
  * them.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { defaultTransportLimits, Codec, frameHeaderBytes } from '@conclave/net'
 import { laneOf } from '@conclave/core/internal'
 import { pageCodec } from '@conclave/storage'
@@ -25,8 +25,8 @@ export interface PeerCorpus {
   readonly liveness: readonly Buffer[]
 }
 
-export function peerCorpus(seed: number): PeerCorpus {
-  const messages = fc.sample(anyMessage, { seed, numRuns: arbitraryCount })
+export async function peerCorpus(seed: number): Promise<PeerCorpus> {
+  const messages = await fc.sample(anyMessage, { seed, numRuns: arbitraryCount })
   const data: Buffer[] = []
   const liveness: Buffer[] = []
   for (const message of messages) {

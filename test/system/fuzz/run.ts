@@ -73,7 +73,7 @@ class Report {
   }
 }
 
-const corpus: Corpus = { client: clientCorpus(seed), peer: peerCorpus(seed) }
+const corpus: Corpus = { client: await clientCorpus(seed), peer: await peerCorpus(seed) }
 const ensemble = await FuzzedEnsemble.start()
 const witness = await Witness.start(ensemble.clientPorts[1] ?? 0)
 const report = new Report()

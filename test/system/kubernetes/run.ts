@@ -1,5 +1,5 @@
 /**
- * `npx tsx test/system/kubernetes/run.ts [--registry] [EVENT…]`: the manifests of examples/deploy on a real control plane. It needs root,
+ * `node test/system/kubernetes/run.ts [--registry] [EVENT…]`: the manifests of examples/deploy on a real control plane. It needs root,
  * and the programs that `.ci/run kubernetes` installs. The cluster has its own namespaces, without a route to anywhere else.
  * With `--registry` it runs kubernetes.yaml, whose replicas find each other in a bucket, and otherwise the other manifests.
  */
@@ -33,7 +33,7 @@ try {
     npm install --no-audit ./conclave-*.tgz @aws-sdk/client-s3@${sdk.version}`
   await shell(steps, project)
   const isolation = ['--net', '--mount', '--pid', '--mount-proc', '--kill-child']
-  const program = ['--import', 'tsx', `test/system/kubernetes/${main}`, project]
+  const program = [`test/system/kubernetes/${main}`, project]
   const words = [...isolation, process.execPath, ...program, ...wanted]
   process.exitCode = spawnSync('unshare', words, { cwd: checkout, stdio: 'inherit' }).status ?? 1
 } finally {

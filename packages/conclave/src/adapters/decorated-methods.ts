@@ -1,6 +1,6 @@
 /** Finds the methods of a NestJS application that have one of Conclave's decorators. */
 import type { DiscoveryService, MetadataScanner } from '@nestjs/core'
-import { CoordinationError } from './nest-parts.ts'
+import { CoordinationError } from '@conclave/core'
 
 /**
  * What a decorator stores for a method. It belongs to the class and the method's name, not to the function, which

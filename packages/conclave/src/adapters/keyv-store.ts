@@ -210,7 +210,8 @@ export class KeyvConclave {
   }
 
   readonly #notifyAndThrow = (error: unknown): never => {
-    this.#notify(error)
+    // Keyv 6 emits what a store throws. Earlier versions swallow it.
+    if (!this.#isKeyv6) this.#notify(error)
     throw error
   }
 

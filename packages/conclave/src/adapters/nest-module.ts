@@ -8,15 +8,10 @@ import {
   ModulesContainer,
 } from '@nestjs/core'
 import { DecoratedMethods } from './decorated-methods.ts'
-import {
-  App,
-  checkHostVersion,
-  HostedApp,
-  messageOf,
-  startApp,
-  type AdapterOptions,
-  type Job,
-} from './nest-parts.ts'
+import { messageOf } from '@conclave/core/internal'
+import { App, type Job } from '@conclave/recipes'
+import { checkHostVersion } from '../platform/host-versions.ts'
+import { HostedApp, startApp, type AdapterOptions } from './hosted-app.ts'
 import { OnceJobs } from './once-jobs.ts'
 import { QueueWorkers } from './queue-workers.ts'
 

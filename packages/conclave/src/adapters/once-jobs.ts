@@ -6,19 +6,12 @@
 import type { ModuleRef } from '@nestjs/core'
 import type { SchedulerRegistry } from '@nestjs/schedule'
 import type { DecoratedMethods, MethodMetadata } from './decorated-methods.ts'
-import {
-  claimFire,
-  claimPathOf,
-  fireHostOf,
-  FireWaits,
-  CoordinationError,
-  systemClock,
-  timerStartMs,
-  type App,
-  type Job,
-  type JobOptions,
-  type JobRun,
-} from './nest-parts.ts'
+import { CoordinationError } from '@conclave/core'
+import { systemClock, type App, type Job, type JobOptions, type JobRun } from '@conclave/recipes'
+import { fireHostOf } from './fire-host.ts'
+import { FireWaits } from './fire-waits.ts'
+import { claimFire, claimPathOf } from './fires.ts'
+import { timerStartMs } from './timer-start.ts'
 import { scheduledFire } from './scheduled-fire.ts'
 
 type Timer = ReturnType<SchedulerRegistry['getCronJob']>

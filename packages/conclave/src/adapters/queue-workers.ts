@@ -1,12 +1,7 @@
 /** `@QueueWorker()`: makes a method of a NestJS provider the worker of a queue. */
 import type { DecoratedMethods, MethodMetadata } from './decorated-methods.ts'
-import {
-  CoordinationError,
-  type App,
-  type QueueJob,
-  type QueueLimits,
-  type WorkerOptions,
-} from './nest-parts.ts'
+import { CoordinationError } from '@conclave/core'
+import type { App, QueueJob, QueueLimits, WorkerOptions } from '@conclave/recipes'
 
 /** Options of `@QueueWorker()`: those of `work`, and those of `app.queue`. */
 export type QueueWorkerOptions = WorkerOptions & QueueLimits

@@ -44,7 +44,6 @@ export function heapLimitBytes(): number {
     heapBytes: getHeapStatistics().heap_size_limit,
     flags: heapFlags(),
     threadYoungMib: resourceLimits.maxYoungGenerationSizeMb,
-    nodeVersion: process.versions.node,
   }))
 }
 

@@ -1,6 +1,6 @@
 /**
  * Finds the limit of V8's old generation, at which a thread runs out of memory. V8 only reports its sum with the young
- * generation, whose size depends on flags, on the version of Node.js and on the machine. heap-capacity.ts uses the
+ * generation, whose size depends on flags and on the machine. heap-capacity.ts uses the
  * limit.
  */
 
@@ -26,7 +26,6 @@ export interface HeapFacts {
   readonly flags: string
   /** The young generation of a worker thread, unless a flag sets it; `undefined` in the main thread. */
   readonly threadYoungMib: number | undefined
-  readonly nodeVersion: string
 }
 
 /** Returns the limit of the old generation. If in doubt, underestimates it. */
@@ -37,13 +36,13 @@ export function oldGenerationBytes(facts: HeapFacts): number {
   return Math.max(facts.heapBytes - youngBytes(facts), mib)
 }
 
-function youngBytes({ heapBytes, flags, threadYoungMib, nodeVersion }: HeapFacts): number {
+function youngBytes({ heapBytes, flags, threadYoungMib }: HeapFacts): number {
   const semiSpaceMib = flagOf(flags, 'semi')
   // The young generation has three semi-spaces, whose size V8 rounds up to a power of two.
   if (semiSpaceMib > 0) return 3 * 2 ** Math.ceil(Math.log2(semiSpaceMib)) * mib
   if (threadYoungMib !== undefined) return threadYoungMib * mib
   // V8 takes less on a machine with little memory.
-  return Math.min((Number.parseInt(nodeVersion) >= 24 ? 192 : 48) * mib, heapBytes / 4)
+  return Math.min(192 * mib, heapBytes / 4)
 }
 
 /** Returns the size in MiB, or 0 without the flag. */

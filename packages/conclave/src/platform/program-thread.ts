@@ -9,7 +9,7 @@ import { workerScript, type WorkerScript } from './worker-script.ts'
 export type ThreadJob = 'peer' | 'spare' | 'reader'
 
 /**
- * Caps the thread's young generation. Under load it would grow to the default limit: 48 MiB, or 192 from Node 24 on.
+ * Caps the thread's young generation. Under load it would grow to the default limit of 192 MiB.
  * A smaller one frees dead buffers sooner, which matters more than speed for a reader, and in a small container.
  */
 function youngMibOf(job: ThreadJob): number {

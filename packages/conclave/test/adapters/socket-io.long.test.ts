@@ -1,5 +1,4 @@
 /** Real Socket.IO servers and clients on one peer. test/system/acceptance has them on replicas that are killed. */
-import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -262,13 +261,4 @@ test('direct refuses what needs stored messages', async () => {
 
   expect(() => createAdapter(app, { direct: true, maxBytes: 1e6 })).toThrow(/keep no messages/)
   expect(() => new Server({ adapter, connectionStateRecovery: {} })).toThrow(/keep no messages/)
-})
-
-test('the adapter keeps no AsyncLocalStorage on, which would slow every promise', async () => {
-  const run = vi.spyOn(AsyncLocalStorage.prototype, 'run')
-  endings.push(() => run.mockRestore())
-  const { io } = await replica()
-  await io.fetchSockets()
-
-  expect(run).not.toHaveBeenCalled()
 })

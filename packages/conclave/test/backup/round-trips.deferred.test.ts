@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { connect, type Mode, type Session } from 'conclave'
 import { restore } from 'conclave/backup'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { rejectionOf } from '../local/scripted-host.ts'
 import { freePorts, openPeer, temporaryFolder } from '../workspace.ts'
@@ -55,33 +55,30 @@ test('a random tree is the same after a backup and a restore, with its counters'
   const folder = await temporaryFolder()
   let run = 0
   const sizes: number[] = []
-  const roundTrip = fc.asyncProperty(
-    fc.array(act, { minLength: 50, maxLength: 200 }),
-    async (acts) => {
-      run += 1
-      const old = await openPeer({ ...alone, dir: join(folder, `old-${run}`) })
-      const writer = await old.session({ superuser: true })
-      // Many are refused, for example because there is no such znode.
-      await Promise.allSettled(acts.map((one) => one(writer)))
-      const last = numberOf(await writer.create('/n-', '', { sequential: true }))
-      await writer.close()
-      const before = await treeOf(await old.session({ readOnly: true, superuser: true }))
-      const backup = await backupOf(old)
-      await old.close()
+  const roundTrip = fc.property(fc.array(act, { minLength: 50, maxLength: 200 }), async (acts) => {
+    run += 1
+    const old = await openPeer({ ...alone, dir: join(folder, `old-${run}`) })
+    const writer = await old.session({ superuser: true })
+    // Many are refused, for example because there is no such znode.
+    await Promise.allSettled(acts.map((one) => one(writer)))
+    const last = numberOf(await writer.create('/n-', '', { sequential: true }))
+    await writer.close()
+    const before = await treeOf(await old.session({ readOnly: true, superuser: true }))
+    const backup = await backupOf(old)
+    await old.close()
 
-      const dir = join(folder, `new-${run}`)
-      await restore(streamOf(backup), { id: 1, dir, ensemble: 'standalone' })
-      const restored = await openPeer({ ...alone, dir })
-      await restored.ready()
-      expect(await treeOf(await restored.session({ readOnly: true, superuser: true }))).toEqual(
-        before,
-      )
-      const next = await (await restored.session()).create('/n-', '', { sequential: true })
-      expect(numberOf(next)).toBe(last + 1)
-      await restored.close()
-      sizes.push(before.size)
-    },
-  )
+    const dir = join(folder, `new-${run}`)
+    await restore(streamOf(backup), { id: 1, dir, ensemble: 'standalone' })
+    const restored = await openPeer({ ...alone, dir })
+    await restored.ready()
+    expect(await treeOf(await restored.session({ readOnly: true, superuser: true }))).toEqual(
+      before,
+    )
+    const next = await (await restored.session()).create('/n-', '', { sequential: true })
+    expect(numberOf(next)).toBe(last + 1)
+    await restored.close()
+    sizes.push(before.size)
+  })
   await fc.assert(roundTrip, { numRuns: 6 })
   expect(Math.max(...sizes)).toBeGreaterThan(15)
 })

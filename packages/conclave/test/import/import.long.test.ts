@@ -14,7 +14,7 @@ import {
   ZxidTooLarge,
 } from '@conclave/zookeeper'
 import { importZooKeeper, inspectBackup, readDirectory, restore } from 'conclave/backup'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import {
   beginSession,
@@ -340,7 +340,7 @@ test('fuzzing: any bytes are read or refused, and a log never loses a txn before
     if (error instanceof MalformedError || error instanceof ZxidTooLarge) return 'refused'
     throw error
   }
-  const property = fc.asyncProperty(edits, async (list) => {
+  const property = fc.property(edits, async (list) => {
     const tree = new FuzzyTree()
     await readSnapshot(new RecordInput([edited(snapshot, list)]), tree).catch(refused)
     // Checksums that fit, so that the parser of txns gets the damage.

@@ -52,23 +52,19 @@ test('the heap of this thread is measured without its young generation', () => {
 })
 
 test.each([
-  ['Node 20', 4_144, '', undefined, '20.19.0', 4_096],
-  ['Node 24', 4_288, '', undefined, '24.1.0', 4_096],
-  ['Node 24 on a small machine', 280, '', undefined, '24.1.0', 210],
-  ['a thread', 280, '', 24, '24.1.0', 256],
-  ['a small old generation', 240, '--max-old-space-size=48', 192, '24.1.0', 48],
-  ['the last flag', 112, '--max-old-space-size=32 --max_old_space_size=64', 48, '20.19.0', 64],
-  ['a large young generation', 4_480, '--max-semi-space-size=128', 48, '20.19.0', 4_096],
-  ['a size that V8 rounds up', 4_480, '--max-semi-space-size=100', 48, '20.19.0', 4_096],
-  ['a flag that came too late', 112, '--max-old-space-size=8192', 48, '20.19.0', 64],
-])(
-  'the limit of the old generation is known: %s',
-  (_, heapMib, flags, threadYoungMib, nodeVersion, oldMib) => {
-    const facts = { heapBytes: heapMib * mib, flags, threadYoungMib, nodeVersion }
+  ['a large machine', 4_288, '', undefined, 4_096],
+  ['a small machine', 280, '', undefined, 210],
+  ['a thread', 280, '', 24, 256],
+  ['a small old generation', 240, '--max-old-space-size=48', 192, 48],
+  ['the last flag', 112, '--max-old-space-size=32 --max_old_space_size=64', 48, 64],
+  ['a large young generation', 4_480, '--max-semi-space-size=128', 48, 4_096],
+  ['a size that V8 rounds up', 4_480, '--max-semi-space-size=100', 48, 4_096],
+  ['a flag that came too late', 112, '--max-old-space-size=8192', 48, 64],
+])('the limit of the old generation is known: %s', (_, heapMib, flags, threadYoungMib, oldMib) => {
+  const facts = { heapBytes: heapMib * mib, flags, threadYoungMib }
 
-    expect(oldGenerationBytes(facts)).toBe(oldMib * mib)
-  },
-)
+  expect(oldGenerationBytes(facts)).toBe(oldMib * mib)
+})
 
 test('a thread that ended because of its full heap needs a larger one; other errors are no such case', () => {
   const full = Object.assign(new Error('Worker terminated'), { code: 'ERR_WORKER_OUT_OF_MEMORY' })

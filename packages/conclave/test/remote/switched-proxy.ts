@@ -69,7 +69,7 @@ export class SwitchedProxy {
     for (const one of [socket, other]) this.#sockets.add(one)
     if (this.isOlder) passOn(socket, other)
     else socket.pipe(other)
-    other.on('data', (chunk) => {
+    other.on('data', (chunk: Buffer) => {
       if (!this.#isMute) socket.write(chunk)
     })
     socket.once('close', () => other.destroy())
@@ -84,7 +84,7 @@ export class SwitchedProxy {
 function passOn(socket: Socket, server: Socket): void {
   let bytes = Buffer.alloc(0)
   let isGreeted = false
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     bytes = Buffer.concat([bytes, chunk])
     while (bytes.length >= 4 && bytes.length >= 4 + bytes.readInt32BE(0)) {
       const frame = bytes.subarray(0, 4 + bytes.readInt32BE(0))

@@ -76,7 +76,7 @@ async function work(peer: SharedPeer): Promise<void> {
   process.on('message', (question: keyof typeof answers) => {
     void answers[question]().then((answer) => {
       process.send?.(answer)
-      if (question === 'close') process.disconnect()
+      if (question === 'close') process.disconnect?.()
     })
   })
   process.send?.('ready')

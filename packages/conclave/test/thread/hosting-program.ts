@@ -24,5 +24,5 @@ if (from === 'thread') {
   cluster.fork()
 } else {
   await host()
-  if (cluster.isWorker) process.disconnect()
+  if (cluster.isWorker) process.disconnect?.()
 }

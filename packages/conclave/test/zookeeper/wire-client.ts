@@ -55,7 +55,7 @@ export class WireClient {
         resolve()
       })
     })
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       this.#splitter.push(chunk)
       while (this.#splitter.next(this.#reader)) this.#onFrame(this.#reader)
     })

@@ -1,5 +1,5 @@
 /** Invalid bytes: recorded frames of real clients, changed, cut and mixed, and random ones. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { WireClient } from './wire-client.ts'
@@ -51,7 +51,7 @@ test('invalid bytes on one connection disturb neither the peer nor other connect
   await create(witness, '/witness')
 
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.boolean(),
       fc.array(fc.oneof({ arbitrary: mutant, weight: 9 }, anything), {
         minLength: 1,

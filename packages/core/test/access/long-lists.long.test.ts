@@ -1,5 +1,5 @@
 /** Long access lists allow the same as short ones, and stay fast. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AclPool } from '../../src/access/acl-pool.ts'
 import { GrantIndex } from '../../src/access/grant-index.ts'
@@ -53,8 +53,8 @@ function countedList(count: number): { readonly acl: readonly AclEntry[]; reads:
 }
 
 describe('long access lists', () => {
-  test('the index allows the same as the entries one by one', () => {
-    fc.assert(
+  test('the index allows the same as the entries one by one', async () => {
+    await fc.assert(
       fc.property(
         fc.array(line, { minLength: 1, maxLength: 16 }),
         fc.array(identity, { maxLength: 4 }),
@@ -70,8 +70,8 @@ describe('long access lists', () => {
     )
   })
 
-  test('settling keeps the first of equal entries, also in long lists', () => {
-    fc.assert(
+  test('settling keeps the first of equal entries, also in long lists', async () => {
+    await fc.assert(
       fc.property(fc.array(line, { maxLength: 60 }), (asked) => {
         const settled = normalizeAcl(asked, [])
         const keys = asked.map((one) => JSON.stringify(one))

@@ -1,5 +1,5 @@
 /** Quorums by majority, by weight and group, and of two configurations. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../src/ensemble/configuration.ts'
 import {
@@ -140,8 +140,8 @@ function quorumsOf(quorum: Quorum): readonly (readonly number[])[] {
 const meet = (a: readonly number[], b: readonly number[]): boolean => a.some((id) => b.includes(id))
 
 describe('quorums of any configuration', () => {
-  test('Z9: are those of the definition', () => {
-    fc.assert(
+  test('Z9: are those of the definition', async () => {
+    await fc.assert(
       fc.property(anyMembers, anyPeers, (members, peers) => {
         expect(quorumOf(members).includes(peers)).toBe(isQuorum(members, peers))
         expect(new WeightedQuorum(members).includes(peers)).toBe(isQuorum(members, peers))
@@ -149,8 +149,8 @@ describe('quorums of any configuration', () => {
     )
   })
 
-  test('Z9: any two share a voter, and all voters together are one', () => {
-    fc.assert(
+  test('Z9: any two share a voter, and all voters together are one', async () => {
+    await fc.assert(
       fc.property(anyMembers, (members) => {
         const quorum = quorumOf(members)
         const all = quorumsOf(quorum)
@@ -161,8 +161,8 @@ describe('quorums of any configuration', () => {
     )
   })
 
-  test('Z9: are still quorums with another peer added', () => {
-    fc.assert(
+  test('Z9: are still quorums with another peer added', async () => {
+    await fc.assert(
       fc.property(anyMembers, anyPeers, fc.integer({ min: 1, max: 8 }), (members, peers, more) => {
         const quorum = quorumOf(members)
         fc.pre(quorum.includes(peers))
@@ -171,9 +171,9 @@ describe('quorums of any configuration', () => {
     )
   })
 
-  test('Z9: have reached the highest position that a quorum has reached or passed', () => {
+  test('Z9: have reached the highest position that a quorum has reached or passed', async () => {
     const positions = fc.array(fc.tuple(fc.integer({ min: 1, max: 8 }), fc.nat(5)))
-    fc.assert(
+    await fc.assert(
       fc.property(anyMembers, positions, (members, drawn) => {
         const reached = new Map(drawn)
         const beyond = (position: number) =>
@@ -184,8 +184,8 @@ describe('quorums of any configuration', () => {
     )
   })
 
-  test('Z18: a joint quorum is a quorum of both, and shares a voter with each quorum of either', () => {
-    fc.assert(
+  test('Z18: a joint quorum is a quorum of both, and shares a voter with each quorum of either', async () => {
+    await fc.assert(
       fc.property(
         anyMembers,
         anyMembers,

@@ -1,5 +1,5 @@
 /** The queue of calls: order, removal from the middle, memory. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { CallId } from '../../src/internal.ts'
 import { CallQueue } from '../../src/host/call-queue.ts'
@@ -11,14 +11,14 @@ const queueOf = (...calls: readonly CallId[]): CallQueue<{ readonly call: CallId
 }
 
 describe('call queue', () => {
-  test('behaves like a map by call id', () => {
+  test('behaves like a map by call id', async () => {
     const step = fc.record({
       pushed: fc.array(fc.integer({ min: 1, max: 3 }), { maxLength: 40 }),
       taken: fc.array(fc.nat(400), { maxLength: 40 }),
       shifted: fc.nat(20),
     })
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
         const queue = queueOf()
         const model = new Map<CallId, { readonly call: CallId }>()

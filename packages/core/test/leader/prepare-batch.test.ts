@@ -1,5 +1,5 @@
 /** Batches of tables and counters at the leader. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { asciiText } from '../../src/batch/ascii.ts'
 import type { CounterBatch } from '../../src/batch/counter-batch.ts'
@@ -191,7 +191,7 @@ test('a name that leaves its bucket, and too many commands, are malformed', () =
   expect(outcomes(...batches)).toEqual(batches.map(() => 'BAD_ARGUMENT'))
 })
 
-test('T2: a damaged batch is refused, or writes only to its own table or counter', () => {
+test('T2: a damaged batch is refused, or writes only to its own table or counter', async () => {
   const all = table(0, [
     ['a', put],
     ['a', increment],
@@ -211,7 +211,7 @@ test('T2: a damaged batch is refused, or writes only to its own table or counter
     '/zookeeper/config',
   )
   const seen = new Set<string>()
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(all, counter(1)),
       damages,

@@ -1,5 +1,5 @@
 /** The last changes, from which a watch continues after a zxid (W6, W9). */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   makeZxid,
@@ -45,8 +45,8 @@ const change = fc.record({
 })
 
 describe('recent changes', () => {
-  test('W6, W9: a watch gets exactly the readable changes after a zxid, or null if some are forgotten', () => {
-    fc.assert(
+  test('W6, W9: a watch gets exactly the readable changes after a zxid, or null if some are forgotten', async () => {
+    await fc.assert(
       fc.property(
         fc.array(change, { maxLength: 60 }),
         fc.integer({ min: 1, max: 40 }),

@@ -1,5 +1,5 @@
 /** Which watches see a change, and in which order. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   makeZxid,
@@ -46,8 +46,8 @@ function sorted(watches: Iterable<Watch>): string[] {
 }
 
 describe('watch table', () => {
-  test('W7, W8: it behaves like a plain list of watches', () => {
-    fc.assert(
+  test('W7, W8: it behaves like a plain list of watches', async () => {
+    await fc.assert(
       fc.property(fc.array(command as fc.Arbitrary<Command>, { maxLength: 60 }), (commands) => {
         const table = new WatchTable()
         let model: Watch[] = []

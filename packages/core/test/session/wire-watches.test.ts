@@ -1,5 +1,5 @@
 /** The watches of ZooKeeper clients: standard, persistent, recursive and restored. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   makeZxid,
@@ -243,7 +243,7 @@ class NaiveWatches {
   }
 }
 
-test('W7: after any commands, each session gets the same events as from a plain list, in order', () => {
+test('W7: after any commands, each session gets the same events as from a plain list, in order', async () => {
   const path = fc
     .array(fc.constantFrom('a', 'b'), { maxLength: 3 })
     .map((elements) => `/${elements.join('/')}`)
@@ -257,7 +257,7 @@ test('W7: after any commands, each session gets the same events as from a plain 
     fc.record({ kind: fc.constant('end' as const), session }),
     fc.record({ kind: fc.constant('change' as const), path, change }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 40 }), (commands) => {
       const watches = new WireWatches()
       const naive = new NaiveWatches()

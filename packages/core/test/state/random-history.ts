@@ -2,7 +2,7 @@
  * Random histories: choices that are independent of the state, and an author that turns each into a txn
  * that a leader could have made, according to the naive model.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   advanceZxid,
   type Acl,

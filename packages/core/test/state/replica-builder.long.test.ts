@@ -1,5 +1,5 @@
 /** How a snapshot is loaded, and how a corrupt one is recognized. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   makeZxid,
@@ -36,8 +36,8 @@ function builderWith(...records: SnapshotRecord[]): ReplicaBuilder {
 }
 
 describe('replica builder', () => {
-  test('D2: a snapshot in any order restores the same state, and the replica works as before', () => {
-    fc.assert(
+  test('D2: a snapshot in any order restores the same state, and the replica works as before', async () => {
+    await fc.assert(
       fc.property(
         fc.array(chosenPage, { minLength: 1, maxLength: 6 }),
         chosenPage,

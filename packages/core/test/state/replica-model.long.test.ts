@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { digestOf, Replica, statOf } from '../../src/internal.ts'
 import type { NaiveState } from './naive-state.ts'
@@ -20,8 +20,8 @@ function expectSame(replica: Replica, state: NaiveState): void {
 }
 
 describe('replica against the naive model', () => {
-  test('D1, D3, D4, S2, Q1: any history leads to the state, digest, results and events of the model', () => {
-    fc.assert(
+  test('D1, D3, D4, S2, Q1: any history leads to the state, digest, results and events of the model', async () => {
+    await fc.assert(
       fc.property(fc.array(chosenPage, { maxLength: 12 }), (history) => {
         const author = new Author()
         const replica = Replica.empty()

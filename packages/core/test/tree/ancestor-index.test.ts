@@ -1,5 +1,5 @@
 /** The index of paths at or above another path. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AncestorIndex } from '../../src/tree/ancestor-index.ts'
 
@@ -13,9 +13,9 @@ function isAtOrAbove(above: string, path: string): boolean {
 }
 
 describe('ancestor index', () => {
-  test('it finds the same paths as a comparison with each path, after any adds and deletes', () => {
+  test('it finds the same paths as a comparison with each path, after any adds and deletes', async () => {
     const step = fc.tuple(fc.constantFrom('add', 'add', 'delete'), path)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.array(path), (steps, asked) => {
         const index = new AncestorIndex()
         const model: string[] = []

@@ -1,5 +1,5 @@
 /** Checkpoints show the state at their freeze, even if it changes before they are taken (D2). */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   makeZxid,
@@ -80,13 +80,13 @@ function taken(checkpoint: Checkpoint, max = 1_000): string[] {
 const system = ['/zookeeper 0', '/zookeeper/config -1', '/zookeeper/quota 0']
 
 describe('checkpoint', () => {
-  test('D2: snapshot and replay give the live state, for any order of freezes and takes', () => {
+  test('D2: snapshot and replay give the live state, for any order of freezes and takes', async () => {
     const turn = fc.oneof(
       { weight: 3, arbitrary: chosenPage },
       { weight: 4, arbitrary: fc.record({ take: fc.integer({ min: 1, max: 5 }) }) },
       { weight: 1, arbitrary: fc.constant('freeze' as const) },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(turn, { maxLength: 40 }), (turns) => {
         const author = new Author()
         const replica = Replica.empty()

@@ -1,11 +1,11 @@
 /** Copies of znode data are independent of the original, and keep little memory alive. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { copyOfData } from '../../src/tree/data-copy.ts'
 
 describe('copies of data', () => {
-  test('they equal the original, and later copies or changes do not affect them', () => {
-    fc.assert(
+  test('they equal the original, and later copies or changes do not affect them', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 400 }), { maxLength: 60 }), (values) => {
         const copies = values.map((value) => copyOfData(value))
         const expected = values.map((value) => [...value])

@@ -1,5 +1,5 @@
 /** The pool that stores the data of znodes, and reuses its memory (D7). */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { borrow, copy, DataPool, type DataHolder } from '../../src/tree/data-pool.ts'
 
@@ -23,8 +23,8 @@ const length = fc.oneof(fc.constantFrom(...edges), fc.nat(40), fc.nat(20_000))
 const step = fc.record({ key: fc.nat(11), length: fc.option(length), isFreed: fc.boolean() })
 
 describe('the data pool', () => {
-  test('D7: every value and every earlier copy survives any order of writes and frees', () => {
-    fc.assert(
+  test('D7: every value and every earlier copy survives any order of writes and frees', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
         const pool = new DataPool()
         const holders = Array.from({ length: 12 }, newHolder)

@@ -1,5 +1,5 @@
 /** The digest of the replicated state: its format, what it includes, and how well it spreads. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   digestOf,
@@ -89,10 +89,10 @@ describe('digest', () => {
     expect(new Set([digestOf([], [session]), ...digests]).size).toBe(others.length + 1)
   })
 
-  test('hashes can be added in any order and subtracted again', () => {
+  test('hashes can be added in any order and subtracted again', async () => {
     const half = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 })
     const terms = fc.array(fc.tuple(half, half))
-    fc.assert(
+    await fc.assert(
       fc.property(terms, terms, (kept, passing) => {
         const straight = new Digest()
         for (const [low, high] of kept) straight.add(low, high)
@@ -107,9 +107,9 @@ describe('digest', () => {
     )
   })
 
-  test('is a 64-bit sum that wraps', () => {
+  test('is a 64-bit sum that wraps', async () => {
     const term = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(term), term, (terms, taken) => {
         const digest = new Digest()
         const low = (one: bigint): number => Number(BigInt.asIntN(32, one))

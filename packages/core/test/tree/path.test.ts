@@ -1,5 +1,5 @@
 /** Legal paths, relations of paths, and sequential names. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   ancestorsOf,
@@ -70,11 +70,11 @@ describe('legal paths', () => {
     expect(pathFault(`/${'a'.repeat(100_000)}/`)?.length).toBeLessThan(400)
   })
 
-  test('any path of legal elements is legal', () => {
+  test('any path of legal elements is legal', async () => {
     const element = fc
       .string({ unit: fc.constantFrom('a', '.', '-', ' ', 'é', '\u2028'), minLength: 1 })
       .filter((one) => one !== '.' && one !== '..')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(element, { minLength: 1 }), (elements) => {
         expect(pathFault(`/${elements.join('/')}`)).toBeNull()
       }),
@@ -87,8 +87,8 @@ describe('relations of paths', () => {
     .array(fc.constantFrom('a', 'ab', 'b', 'a-b'), { maxLength: 5 })
     .map((elements) => `/${elements.join('/')}`)
 
-  test('parent and name give the path again, and the parent is the last ancestor', () => {
-    fc.assert(
+  test('parent and name give the path again, and the parent is the last ancestor', async () => {
+    await fc.assert(
       fc.property(paths, (path) => {
         fc.pre(path !== '/')
         expect(childPath(parentOf(path), nameOf(path))).toBe(path)
@@ -97,8 +97,8 @@ describe('relations of paths', () => {
     )
   })
 
-  test('the ancestors are the paths above a path, from the root down', () => {
-    fc.assert(
+  test('the ancestors are the paths above a path, from the root down', async () => {
+    await fc.assert(
       fc.property(paths, paths, (path, other) => {
         expect(isAncestor(other, path)).toBe(ancestorsOf(path).includes(other))
         expect(isChild(other, path)).toBe(ancestorsOf(path).at(-1) === other)
@@ -129,9 +129,9 @@ describe('sequential names', () => {
     expect(() => sequentialName('/q/', 2_147_483_648)).toThrow('Q1')
   })
 
-  test('Q1: sort by count, as text', () => {
+  test('Q1: sort by count, as text', async () => {
     const count = fc.integer({ min: 0, max: 2_147_483_647 })
-    fc.assert(
+    await fc.assert(
       fc.property(count, count, (a, b) => {
         expect(sequentialName('/q/', a) < sequentialName('/q/', b)).toBe(a < b)
       }),

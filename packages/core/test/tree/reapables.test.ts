@@ -1,5 +1,5 @@
 /** Which containers and znodes with a TTL are due to be deleted (D6). */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   makeZxid,
@@ -135,8 +135,8 @@ function dueByDefinition(tree: Tree, wallMs: number): string[] {
     .sort()
 }
 
-test('D6: the index equals a search of the whole tree, after any changes and after a load', () => {
-  fc.assert(
+test('D6: the index equals a search of the whole tree, after any changes and after a load', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.nat(300), (steps, wallMs) => {
       const growing = new Growing()
       const { tree } = growing

@@ -1,5 +1,5 @@
 /** What the tree has handed out does not change when the tree reuses its memory (D7). */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ByteQueue } from '../../src/byte-queue.ts'
 import {
@@ -66,8 +66,8 @@ class Written {
 
 const steps = fc.array(step, { maxLength: 30, size: 'max' })
 
-test('D7: reads, scans and checkpoints keep their data while later txns replace it', () => {
-  fc.assert(
+test('D7: reads, scans and checkpoints keep their data while later txns replace it', async () => {
+  await fc.assert(
     fc.property(steps, steps, (before, after) => {
       const written = new Written()
       const { tree } = written
@@ -95,8 +95,8 @@ test('D7: reads, scans and checkpoints keep their data while later txns replace 
   )
 })
 
-test('D7, W6: a recent change keeps its data while later txns replace it', () => {
-  fc.assert(
+test('D7, W6: a recent change keeps its data while later txns replace it', async () => {
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 12 }), (all, maxChanges) => {
       const written = new Written(maxChanges)
       for (const one of all) {
@@ -129,9 +129,9 @@ test('D7: a discarded tree gives its memory to the next one, and is never read a
   expect(slabs.includes(place as Uint8Array)).toBe(true)
 })
 
-test('D8: a tree has the same values while they are offloaded, changed and reloaded', () => {
+test('D8: a tree has the same values while they are offloaded, changed and reloaded', async () => {
   const action = fc.oneof(step, fc.constantFrom('checkpoint', 'offload', 'reload'))
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.array(action, { maxLength: 40, size: 'max' }), (before, actions) => {
       const written = new Written()
       const { tree, recent } = written
@@ -178,8 +178,8 @@ test('the size of the changed data counts each znode once, and starts anew with 
   expect(dirty.bytes).toBe(200)
 })
 
-test('D7: a queue of bytes returns what was pushed, while it reuses its blocks', () => {
-  fc.assert(
+test('D7: a queue of bytes returns what was pushed, while it reuses its blocks', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(150_000), fc.nat(2)), { maxLength: 20 }), (pushes) => {
       const queue = new ByteQueue()
       const kept: { position: number; bytes: Buffer }[] = []

@@ -1,5 +1,5 @@
 /** Rows keep their numbers until they are released, and their memory is used again. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Rows } from '../../src/tree/rows.ts'
 
@@ -10,9 +10,9 @@ interface Taken {
 }
 
 describe('rows', () => {
-  test('each keeps its numbers, whichever others are taken and released', () => {
+  test('each keeps its numbers, whichever others are taken and released', async () => {
     const steps = fc.array(fc.option(fc.nat(), { freq: 2 }), { maxLength: 200 })
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.integer({ min: 1, max: 5 }), fc.nat(4), (steps, width, rest) => {
         const rows = new Rows(width, 1 + rest)
         const taken: Taken[] = []

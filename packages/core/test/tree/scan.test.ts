@@ -1,5 +1,5 @@
 /** Scans show a subtree as it was at their start, within a limit for all scans. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   makeZxid,
@@ -181,14 +181,14 @@ describe('a scan', () => {
     expect(wide.isOverrun).toBe(false)
   })
 
-  test('returns the state at its start, for any changes between any calls of `next`', () => {
+  test('returns the state at its start, for any changes between any calls of `next`', async () => {
     const names = ['a', 'b', 'c']
     const place = fc.array(fc.constantFrom(...names), { minLength: 1, maxLength: 3 })
     const step = fc.record({
       kind: fc.constantFrom('create', 'set', 'delete', 'take'),
       place: place.map((elements) => `/${elements.join('/')}`),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), fc.array(step), (made, later) => {
         const state = new Changing()
         const act = (kind: string, path: string): void => {

@@ -1,5 +1,5 @@
 /** A znode returns exactly the fields that were written to it. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DataPool } from '../../src/tree/data-pool.ts'
 import { noSession } from '../../src/ids.ts'
@@ -50,8 +50,8 @@ const anyRecord = fc.record({
 }) as fc.Arbitrary<ZnodeRecord>
 
 describe('znode', () => {
-  test('numbers of any size and data of any length are returned unchanged', () => {
-    fc.assert(
+  test('numbers of any size and data of any length are returned unchanged', async () => {
+    await fc.assert(
       fc.property(anyRecord, (record) => {
         const znode = Znode.of(record)
 
@@ -61,8 +61,8 @@ describe('znode', () => {
     )
   })
 
-  test('written fields replace the old ones', () => {
-    fc.assert(
+  test('written fields replace the old ones', async () => {
+    await fc.assert(
       fc.property(anyRecord, anyRecord, (before, after) => {
         const pool = new DataPool()
         const znode = Znode.of(before, undefined, pool)

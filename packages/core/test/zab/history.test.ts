@@ -1,5 +1,5 @@
 /** A history knows every page end of its log, and how far the log is durable. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { InvariantError } from '../../src/assert.ts'
 import { History } from '../../src/zab/history.ts'
@@ -263,8 +263,8 @@ class NaiveLog {
   }
 }
 
-test('a history equals a naive log after any appends, cuts and syncs', () => {
-  fc.assert(
+test('a history equals a naive log after any appends, cuts and syncs', async () => {
+  await fc.assert(
     fc.property(changes, (run) => {
       const history = new History(noPage, [], [], 0)
       const naive = new NaiveLog()

@@ -1,5 +1,5 @@
 /** Decides from page ends alone how a learner's history becomes the leader's. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { History } from '../../src/zab/history.ts'
 import { type Page } from '../../src/state/page.ts'
@@ -113,8 +113,8 @@ function rechain(base: readonly Page[], own: readonly Page[]): Page[] {
   return chained
 }
 
-test('Z13: for any two histories, the plan turns the learner’s into the leader’s', () => {
-  fc.assert(
+test('Z13: for any two histories, the plan turns the learner’s into the leader’s', async () => {
+  await fc.assert(
     fc.property(forest, fc.nat(), fc.nat(), fc.nat(20), fc.nat(20), (all, i, j, from, upTo) => {
       const leaderPages = all[i % all.length] ?? []
       // A learner can have any prefix of a history.

@@ -1,5 +1,5 @@
 /** The order of votes. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Vote } from '../../src/step/messages.ts'
 import { isBetterVote, sameVote } from '../../src/zab/vote.ts'
@@ -32,12 +32,12 @@ describe('the better vote', () => {
     expect(isBetterVote(vote(3, 2, 4), vote(1, 2, 4))).toBe(true)
   })
 
-  test('M48: no vote is better than itself, otherwise an election would never end', () => {
-    fc.assert(fc.property(anyVote, (one) => !isBetterVote(one, one)))
+  test('M48: no vote is better than itself, otherwise an election would never end', async () => {
+    await fc.assert(fc.property(anyVote, (one) => !isBetterVote(one, one)))
   })
 
-  test('of two different votes exactly one is better', () => {
-    fc.assert(
+  test('of two different votes exactly one is better', async () => {
+    await fc.assert(
       fc.property(anyVote, anyVote, (one, other) => {
         fc.pre(!sameVote(one, other))
         expect(isBetterVote(one, other)).toBe(!isBetterVote(other, one))
@@ -45,8 +45,8 @@ describe('the better vote', () => {
     )
   })
 
-  test('vote order is transitive', () => {
-    fc.assert(
+  test('vote order is transitive', async () => {
+    await fc.assert(
       fc.property(anyVote, anyVote, anyVote, (one, two, three) => {
         fc.pre(isBetterVote(one, two) && isBetterVote(two, three))
         expect(isBetterVote(one, three)).toBe(true)

@@ -199,7 +199,7 @@ export class Connection {
       // The message of an error of OpenSSL has its source file and a line break.
       this.#failure = error.reason ?? error.message
     })
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       this.#onRead(chunk)
     })
     socket.on('end', () => {

@@ -21,7 +21,7 @@ export function socketStream(socket: Socket, head?: Uint8Array): Stream {
       // The sockets of an HTTP server would stay half open.
       socket.once('end', () => socket.destroy())
       let readBytes = 0
-      socket.on('data', (chunk) => {
+      socket.on('data', (chunk: Buffer) => {
         readBytes += chunk.length
         // Under a flood, heartbeats and timers get their turn after each read.
         if (readBytes >= fullReadBytes) {

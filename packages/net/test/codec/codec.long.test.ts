@@ -1,5 +1,5 @@
 import { laneOf, makeZxid, PageError, type Message, type Page } from '@conclave/core/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { addExtension, pack } from 'msgpackr'
 import { isDeepStrictEqual } from 'node:util'
 import { describe, expect, test } from 'vitest'
@@ -64,8 +64,8 @@ const writes = (count: number, bytes: number): Message => ({
 })
 
 describe('the codec', () => {
-  test('every message arrives as it was sent', () => {
-    fc.assert(
+  test('every message arrives as it was sent', async () => {
+    await fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 8 }), (messages) => {
         const data = messages.filter((message) => laneOf(message) === 'data')
         const liveness = messages.filter((message) => laneOf(message) === 'liveness')

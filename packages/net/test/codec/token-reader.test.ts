@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { pack } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import { ProtocolError } from '../../src/protocol-error.ts'
@@ -7,7 +7,7 @@ import { readTokens } from '../../src/codec/token-reader.ts'
 const read = (...bytes: number[]) => readTokens(Uint8Array.from(bytes), 1_000)
 
 describe('token reader', () => {
-  test('returns every value that our messages are made of', () => {
+  test('returns every value that our messages are made of', async () => {
     const { value } = fc.letrec((tie) => ({
       value: fc.oneof(
         { depthSize: 'small', maxDepth: 12 },
@@ -22,7 +22,7 @@ describe('token reader', () => {
         fc.array(tie('value'), { maxLength: 20 }),
       ),
     }))
-    fc.assert(
+    await fc.assert(
       fc.property(value, (one) => {
         expect(readTokens(pack(one), 100_000)).toStrictEqual(one)
       }),

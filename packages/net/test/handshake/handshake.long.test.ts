@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { encodeFrame, type Frame } from '../../src/frame.ts'
 import {
@@ -451,9 +451,9 @@ describe.each<[Purpose, Meeting]>([
   const acceptor = { directoryId: 'ab'.repeat(16) }
   const meeting = { ...ids, purpose, acceptor }
 
-  test('a dialler gets in if, and only if, it has one of the secrets', () => {
+  test('a dialler gets in if, and only if, it has one of the secrets', async () => {
     const secrets = fc.constantFrom('', 'a', 'b', 'ab', 'shared')
-    fc.assert(
+    await fc.assert(
       fc.property(
         secrets,
         secrets,
@@ -493,9 +493,9 @@ describe.each<[Purpose, Meeting]>([
     }
   })
 
-  test('recorded frames, in any order, let nobody in', () => {
+  test('recorded frames, in any order, let nobody in', async () => {
     const recorded = fc.array(fc.constantFrom(...meet(meeting).frames), { maxLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(recorded, (frames) => {
         const later = new AcceptorHandshake(
           { ...selfOf(1, acceptor), random: randomBytes },

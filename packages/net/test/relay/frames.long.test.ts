@@ -1,5 +1,5 @@
 /** The frames of the relay, and what a relay and a client make of invalid ones. FUZZ_RUNS raises the number of cases. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Clock } from '@conclave/runtime'
 import { ProtocolError } from '../../src/protocol-error.ts'
@@ -79,15 +79,15 @@ function decodeAll(bytes: Uint8Array, cuts: readonly number[]): RelayFrame[] {
   return frames
 }
 
-test('control frames survive any division into reads', () => {
+test('control frames survive any division into reads', async () => {
   const check = (frames: ControlFrame[], cuts: number[]): void => {
     expect(decodeAll(Buffer.concat(frames.map(encodeControl)), cuts)).toEqual(frames)
   }
 
-  fc.assert(fc.property(fc.array(anyControl), anyCuts, check))
+  await fc.assert(fc.property(fc.array(anyControl), anyCuts, check))
 })
 
-test('messages keep their channels and their order, in frames with rising numbers', () => {
+test('messages keep their channels and their order, in frames with rising numbers', async () => {
   const anySize = fc.oneof(fc.nat(50), fc.nat(40_000))
   const anyTurns = fc.array(fc.array(fc.tuple(fc.constantFrom('a', 'b\udc00'), anySize)), {
     maxLength: 4,
@@ -113,7 +113,7 @@ test('messages keep their channels and their order, in frames with rising number
     expect(seen).toEqual(turns.flat())
   }
 
-  fc.assert(fc.property(anyTurns, anyCuts, check))
+  await fc.assert(fc.property(anyTurns, anyCuts, check))
 })
 
 test('the decoder refuses a frame that is too long before it stores any of it', () => {
@@ -123,7 +123,7 @@ test('the decoder refuses a frame that is too long before it stores any of it', 
   expect(() => decodeAll(header, [1])).toThrow(`has ${maxFrameBytes + 1} bytes`)
 })
 
-test('the decoder throws only ProtocolError, and accepts only what an encoder could have written', () => {
+test('the decoder throws only ProtocolError, and accepts only what an encoder could have written', async () => {
   const outcomes = new Set<string>()
   const check = (input: Uint8Array[], cuts: number[]): void => {
     const bytes = Buffer.concat(input)
@@ -143,7 +143,7 @@ test('the decoder throws only ProtocolError, and accepts only what an encoder co
         forEachMessage(frame, (_, end) => expect(end).toBeLessThanOrEqual(frame.bytes.length))
     }
   }
-  fc.assert(fc.property(anyInput, anyCuts, check), { numRuns })
+  await fc.assert(fc.property(anyInput, anyCuts, check), { numRuns })
 
   expect([...outcomes].sort()).toEqual(['FRAME_TOO_LONG', 'FRAME_UNKNOWN', 'MESSAGE_MALFORMED'])
 })
@@ -211,7 +211,7 @@ test('no sequence of frames makes a relay or a client throw, or harms another cl
     expect(last).toEqual({ type: 'answer', request: 2, count: 1 })
   }
 
-  await fc.assert(fc.asyncProperty(anyInput, fc.constantFrom(1, 3), check), { numRuns })
+  await fc.assert(fc.property(anyInput, fc.constantFrom(1, 3), check), { numRuns })
 })
 
 test('a client announces a gap on each connection, until a goodbye confirms it', async () => {

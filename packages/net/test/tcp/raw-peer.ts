@@ -73,7 +73,7 @@ export class RawPeer {
 
   #listen(): void {
     this.socket.on('error', () => undefined)
-    this.socket.on('data', (chunk) => {
+    this.socket.on('data', (chunk: Buffer) => {
       this.#splitter.push(chunk)
       for (let frame = this.#splitter.next(); frame !== null; frame = this.#splitter.next()) {
         this.frames.push(frame)

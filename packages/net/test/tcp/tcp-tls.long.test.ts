@@ -112,7 +112,8 @@ test('the data between two peers is encrypted', async () => {
   const passed: Buffer[] = []
   const opening = openPair(harness)
   while (proxy.passages.length === 0) await new Promise(setImmediate)
-  for (const { dialling } of proxy.passages) dialling.on('data', (chunk) => passed.push(chunk))
+  for (const { dialling } of proxy.passages)
+    dialling.on('data', (chunk: Buffer) => passed.push(chunk))
   await opening
 
   const text = Buffer.concat(passed).toString('latin1')

@@ -78,7 +78,6 @@ export class Reentry {
       return await this.#entries.begin([...outer, ...entries], fn)
     } finally {
       await Promise.all(entries.map((one) => one.end()))
-      this.#entries.end()
     }
   }
 }

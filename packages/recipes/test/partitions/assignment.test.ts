@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   assign,
@@ -42,8 +42,8 @@ const anyAssignment: fc.Arbitrary<Assignment> = fc
   .map((rows) => new Map(rows.map(([id, own]) => [`m${String(id)}`, own.map(String)])))
 
 describe('assign', () => {
-  test('gives each partition to exactly one member, in its exact share rounded down or up', () => {
-    fc.assert(
+  test('gives each partition to exactly one member, in its exact share rounded down or up', async () => {
+    await fc.assert(
       fc.property(anyPartitions, anyMembers, anyAssignment, (partitions, members, present) => {
         const total = members.reduce((sum, { weight }) => sum + weight, 0)
         const result = assign(partitions, members, present)
@@ -57,8 +57,8 @@ describe('assign', () => {
     )
   })
 
-  test('changes nothing if nothing has changed', () => {
-    fc.assert(
+  test('changes nothing if nothing has changed', async () => {
+    await fc.assert(
       fc.property(anyPartitions, anyMembers, anyAssignment, (partitions, members, present) => {
         const once = assign(partitions, members, present)
 
@@ -67,8 +67,8 @@ describe('assign', () => {
     )
   })
 
-  test('when one of some equal members leaves, only its partitions move', () => {
-    fc.assert(
+  test('when one of some equal members leaves, only its partitions move', async () => {
+    await fc.assert(
       fc.property(
         anyPartitions,
         fc.integer({ min: 2, max: 20 }),
@@ -85,8 +85,8 @@ describe('assign', () => {
     )
   })
 
-  test('when a member joins, partitions move only to it', () => {
-    fc.assert(
+  test('when a member joins, partitions move only to it', async () => {
+    await fc.assert(
       fc.property(anyPartitions, fc.integer({ min: 1, max: 20 }), (partitions, count) => {
         const before = assign(partitions, equal(count), none)
         const after = assign(partitions, equal(count + 1), before)
@@ -96,8 +96,8 @@ describe('assign', () => {
     )
   })
 
-  test('when a member with any weight leaves, at most its share and one for each other member move', () => {
-    fc.assert(
+  test('when a member with any weight leaves, at most its share and one for each other member move', async () => {
+    await fc.assert(
       fc.property(anyPartitions, anyMembers, (partitions, members) => {
         const before = assign(partitions, members, none)
         const after = assign(partitions, members.slice(1), before)

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm'
 import { isDeepStrictEqual } from 'node:util'
 import { Group, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
 
@@ -147,7 +147,7 @@ describe.each(Object.entries(roundTrips))('%s', (recipe, roundTrip) => {
     const refused = isJsonOnly
       ? fc.oneof(fc.constantFrom(...unfit), otherLeaves)
       : fc.constantFrom(...unfit)
-    const property = fc.asyncProperty(kept, refused, async (value, bad) => {
+    const property = fc.property(kept, refused, async (value, bad) => {
       expect(isDeepStrictEqual(await service.back(value), value)).toBe(true)
       await expect(service.back({ value, items: [0, { 'a b': bad }] })).rejects.toMatchObject({
         code: 'BAD_ARGUMENT',

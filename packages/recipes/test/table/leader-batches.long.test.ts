@@ -10,7 +10,7 @@ import {
 import { CoordinationError, type Session } from 'conclave'
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { seededEntropy } from '../seeded-entropy.ts'
 
@@ -90,7 +90,7 @@ test('random batches get equal results and equal trees, whether the leader runs 
     maxLength: 8,
   })
   let ranCount = 0
-  const property = fc.asyncProperty(rounds, async (all) => {
+  const property = fc.property(rounds, async (all) => {
     await using group = await ensemble({ peers: 1 })
     const session = await group.peer(1).session()
     const apps = [await appOf(group, true, '/leader'), await appOf(group, false, '/writer')]

@@ -1,5 +1,5 @@
 /** The core encodes the numbers of increments and limiters itself. They must be those of msgpackr, which reads all values. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { packLists, packNumber, unpackLists, unpackNumber } from '@conclave/core/internal'
 import { packValue, unpackValue } from '../../src/support/encoding/message-pack.ts'
@@ -12,9 +12,9 @@ const number = fc
   .oneof(fc.constantFrom(...edges), fc.integer(), fc.maxSafeInteger(), fc.double({ noNaN: true }))
   .filter((one) => !Object.is(one, -0))
 
-test('numbers and lists of them have the bytes of msgpackr', () => {
+test('numbers and lists of them have the bytes of msgpackr', async () => {
   const lists = fc.array(fc.array(number, { maxLength: 40, size: 'max' }), { maxLength: 4 })
-  fc.assert(
+  await fc.assert(
     fc.property(number, lists, (one, some) => {
       expect([packNumber(one), packLists(some)]).toEqual([packValue(one, to), packValue(some, to)])
       expect([unpackNumber(packValue(one, to)), unpackLists(packValue(some, to))]).toEqual([
@@ -26,9 +26,9 @@ test('numbers and lists of them have the bytes of msgpackr', () => {
   )
 })
 
-test('any other bytes are no number and no lists', () => {
+test('any other bytes are no number and no lists', async () => {
   const bytes = fc.array(fc.oneof(fc.nat(255), fc.constantFrom(0x90, 0x91, 0x92, 0xdc, 0, 1)))
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (list) => {
       const payload = Uint8Array.from(list)
       const found = unpackNumber(payload) ?? unpackLists(payload)

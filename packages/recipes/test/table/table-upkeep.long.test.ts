@@ -4,7 +4,7 @@ import { earliestExpiryAfter, formatBounds, parseBounds } from '@conclave/core/i
 import type { Session } from 'conclave'
 import { join } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 const hourMs = 3_600_000
@@ -67,8 +67,8 @@ test('entries beyond the index are swept too', async () => {
   expect(await storedCount()).toBe(0)
 })
 
-test('the bounds of a receipt never promise a later expiry than a write has', () => {
-  fc.assert(
+test('the bounds of a receipt never promise a later expiry than a write has', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(1_000), { maxLength: 30, size: 'max' }), (expiries) => {
       const receiptOf = (text: string, mzxid: number) =>
         ({ data: Buffer.from(text), stat: { mzxid } }) as never

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Scheduler } from '../../src/kernel/scheduler.ts'
 
 describe('scheduler', () => {
-  test('actions run by time, and at the same time in the order of scheduling', () => {
-    fc.assert(
+  test('actions run by time, and at the same time in the order of scheduling', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20)), (times) => {
         const scheduler = new Scheduler()
         const seen: [number, number][] = []

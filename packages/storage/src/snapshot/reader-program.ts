@@ -40,7 +40,7 @@ export type FromReader =
 
 /** The part of a `MessagePort` that the worker uses. */
 export interface MessageEnd {
-  postMessage(message: FromReader, transferred?: readonly ArrayBuffer[]): void
+  postMessage(message: FromReader, options?: { transfer: ArrayBuffer[] }): void
   on(event: 'message', listener: (message: ToReader) => void): void
   close(): void
 }
@@ -70,7 +70,7 @@ export function serveReader(port: MessageEnd): void {
     port.postMessage({ type: 'opened', summary: reader.summary })
     for (let isLast = false; !isLast && (await takeCredit());) {
       const { bytes, last } = await reader.read()
-      port.postMessage({ type: 'chunk', bytes, last }, [bytes.buffer as ArrayBuffer])
+      port.postMessage({ type: 'chunk', bytes, last }, { transfer: [bytes.buffer as ArrayBuffer] })
       isLast = last
     }
   }

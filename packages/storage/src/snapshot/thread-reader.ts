@@ -89,7 +89,7 @@ class ThreadReader implements SnapshotReader, Borrower {
         resolve()
       })
     })
-    worker.on('error', (error) => this.#fail(error))
+    worker.on('error', (error: Error) => this.#fail(error))
     worker.on('message', (answer: FromReader) => this.#onAnswer(answer))
     this.#post(task)
     const answer = await this.#next()

@@ -149,7 +149,7 @@ class LogThread {
         : { resourceLimits: { maxOldGenerationSizeMb: 32, maxYoungGenerationSizeMb: 2 } }),
     })
     this.#worker.on('message', (reply: LogThreadReply) => this.#onReply(reply))
-    this.#worker.on('error', (error) => this.#onEnd(error))
+    this.#worker.on('error', (error: Error) => this.#onEnd(error))
     this.#worker.on('exit', (code) => this.#onEnd(new Error(`exit code ${code}`)))
   }
 

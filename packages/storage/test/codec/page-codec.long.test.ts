@@ -10,7 +10,7 @@ import {
   type Txn,
 } from '@conclave/core/internal'
 import { Packr } from 'msgpackr'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { pageCodec } from '../../src/codec/page-codec.ts'
 import { packTuple } from '../../src/codec/tuple.ts'
@@ -61,8 +61,8 @@ function decodeBytes(bytes: Uint8Array): readonly Txn[] {
 }
 
 describe('page codec', () => {
-  test('every page is decoded as it was encoded', () => {
-    fc.assert(
+  test('every page is decoded as it was encoded', async () => {
+    await fc.assert(
       fc.property(anyDraft, (draft) => {
         const page = pageCodec.encode(draft)
         const parsed = pageCodec.parse(new Uint8Array(page.bytes))
@@ -74,8 +74,8 @@ describe('page codec', () => {
     )
   })
 
-  test('the same txns give the same bytes', () => {
-    fc.assert(
+  test('the same txns give the same bytes', async () => {
+    await fc.assert(
       fc.property(anyDraft, (draft) => {
         const once = pageCodec.encode(draft)
         const again = pageCodec.encode({ ...draft, txns: pageCodec.decode(once) })
@@ -87,8 +87,8 @@ describe('page codec', () => {
     )
   })
 
-  test('the bytes of any page equal those of msgpackr', () => {
-    fc.assert(
+  test('the bytes of any page equal those of msgpackr', async () => {
+    await fc.assert(
       fc.property(anyDraft, (draft) => {
         expect(Buffer.compare(packedPayload(draft), payloadOf(draft))).toBe(0)
       }),
@@ -207,8 +207,8 @@ describe('page codec', () => {
     }
   })
 
-  test('random bytes are rejected as a page, and random payloads as txns', () => {
-    fc.assert(
+  test('random bytes are rejected as a page, and random payloads as txns', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 200 }), (bytes) => {
         expect(() => pageCodec.parse(bytes)).toThrow(PageError)
         expect(() => decodeBytes(pageAround(bytes, 1))).toThrow(PageError)

@@ -1,5 +1,5 @@
 import type { MessagePackReader } from '@conclave/runtime'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { packTuple, TupleError, tupleReader } from '../../src/codec/tuple.ts'
 
@@ -23,8 +23,8 @@ function readerOf(tuple: readonly unknown[], length = tuple.length): MessagePack
 }
 
 describe('tuple reader', () => {
-  test('integers of every size are read as they were packed', () => {
-    fc.assert(
+  test('integers of every size are read as they were packed', async () => {
+    await fc.assert(
       fc.property(fc.array(anyInteger, { maxLength: 15 }), (integers) => {
         const reader = readerOf(integers)
 
@@ -33,8 +33,8 @@ describe('tuple reader', () => {
     )
   })
 
-  test('data is read as it was packed, into its own memory', () => {
-    fc.assert(
+  test('data is read as it was packed, into its own memory', async () => {
+    await fc.assert(
       fc.property(anyData, anyInteger, (data, integer) => {
         const packed = packTuple([data, integer])
         const reader = tupleReader()

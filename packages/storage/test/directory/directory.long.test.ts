@@ -90,9 +90,8 @@ describe('directory', () => {
 
   test('DIR_LOCKED: opened by another process, until that process is killed', async () => {
     const path = temporaryDirectory()
-    const tsx = fileURLToPath(import.meta.resolve('tsx/cli'))
     const script = fileURLToPath(new URL('hold-directory.ts', import.meta.url))
-    const child = spawn(process.execPath, [tsx, '--conditions=@conclave/source', script, path], {
+    const child = spawn(process.execPath, ['--conditions=@conclave/source', script, path], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
     await once(child.stdout, 'data')

@@ -42,7 +42,7 @@ beforeAll(() =>
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@conclave/source'],
     external: ['level', 'msgpackr'],
     logLevel: 'silent',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import type { SnapshotRecord } from '@conclave/core/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   formatChange,
@@ -61,8 +61,8 @@ const anyRecord: fc.Arbitrary<SnapshotRecord> = fc.oneof(
 )
 
 describe('keyspace', () => {
-  test('every record is read as it was written', () => {
-    fc.assert(
+  test('every record is read as it was written', async () => {
+    await fc.assert(
       fc.property(anyRecord, (record) => {
         const { key, value } = recordChange(record)
         expect(readEntry(key, value as Uint8Array)).toStrictEqual({ type: 'record', record })
@@ -70,10 +70,10 @@ describe('keyspace', () => {
     )
   })
 
-  test('a common znode is packed to the same bytes without an array', () => {
+  test('a common znode is packed to the same bytes without an array', async () => {
     const packer = new ZnodeEntryPacker()
     const anyName = fc.string({ unit: 'grapheme-ascii' })
-    fc.assert(
+    await fc.assert(
       fc.property(anyRecord, anyName, (any, name) => {
         fc.pre(any.type === 'znode')
         const record = { ...any, znode: { ...any.znode, path: `/${name}`, acl: null } }
@@ -102,7 +102,7 @@ describe('keyspace', () => {
     }
   })
 
-  test('every summary is read as it was written', () => {
+  test('every summary is read as it was written', async () => {
     const anySummary = fc.record(
       {
         end: fc.record({ last: anyZxid, crc: fc.nat() }, plain),
@@ -113,7 +113,7 @@ describe('keyspace', () => {
       },
       plain,
     )
-    fc.assert(
+    await fc.assert(
       fc.property(anySummary, (summary) => {
         const { key, value } = summaryChange(summary)
         expect(readEntry(key, value as Uint8Array)).toStrictEqual({ type: 'summary', summary })

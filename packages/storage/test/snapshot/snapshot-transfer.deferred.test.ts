@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   ChunkPacker,
@@ -37,8 +37,8 @@ const anyEntry: fc.Arbitrary<Entry> = fc
   .map(([key, size, fill]) => [key, new Uint8Array(size).fill(fill)])
 
 describe('snapshot transfer', () => {
-  test('entries of any size are unpacked as they were packed', () => {
-    fc.assert(
+  test('entries of any size are unpacked as they were packed', async () => {
+    await fc.assert(
       fc.property(fc.array(anyEntry, { maxLength: 12 }), (entries) => {
         const chunks = pack(entries)
 

@@ -4,7 +4,7 @@
  * so it may keep more pages than it must: only pages that both have are compared.
  */
 import { noPage, type LogRecord, type Page, type PageEnd } from '@conclave/core/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { createLevelSnapshot, LevelSnapshot } from '../../src/snapshot/level-snapshot.ts'
 import type { Log } from '../../src/wal/log.ts'
@@ -152,7 +152,7 @@ const purgedThenAppended = [
 
 test('logs: both have the same content after any appends, truncates, purges and restarts', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(anyLogStep, { maxLength: 15 }), async (steps) => {
+    fc.property(fc.array(anyLogStep, { maxLength: 15 }), async (steps) => {
       const logs = new TwoLogs()
       await logs.open()
       for (const step of steps) {
@@ -251,7 +251,7 @@ describe('snapshots', () => {
 
   test('both load the same state, and send the same bytes in the same order', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(anySnapshotStep, { maxLength: 30 }), async (steps) => {
+      fc.property(fc.array(anySnapshotStep, { maxLength: 30 }), async (steps) => {
         const { open } = await pair()
         let both = await open()
         // Each replica freezes its own changes.

@@ -3,7 +3,7 @@
  * promises. All acknowledged appends must be found, in order, and nothing may be reported as corruption.
  */
 import { samePageEnd, type LogRecord, type PageEnd } from '@conclave/core/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { History } from '../suite/history.ts'
 import { settled } from '../manual-clock.ts'
@@ -31,7 +31,7 @@ const anyStep = fc.oneof(
     weight: 3,
     arbitrary: fc.record({
       do: fc.constant('crash' as const),
-      tear: fc.infiniteStream(fc.boolean()),
+      tear: fc.iterator(fc.boolean(), { minLength: Infinity }),
     }),
   },
 )
@@ -151,7 +151,7 @@ test.each([true, false])(
   'Z12: acknowledged appends survive a power failure at any time (durable writes: %s)',
   async (durableWrites) => {
     await fc.assert(
-      fc.asyncProperty(fc.array(anyStep, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(anyStep, { maxLength: 40 }), async (steps) => {
         const life = new Life(durableWrites)
         await life.open()
         for (const step of steps) {

@@ -79,7 +79,7 @@ class SocketWire implements Wire {
     const onOpen = (): void => listener.onOpen()
     if (openEvent === null) nextTick(onOpen)
     else socket.once(openEvent, onOpen)
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       listener.onData(chunk)
     })
     socket.on('error', (error) => {

@@ -137,7 +137,7 @@ export class ClientConnection implements OutputOwner {
     socket.setNoDelay(true)
     // Without a listener, a reset connection would end the process. `close` follows.
     socket.on('error', () => undefined)
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       this.#onRead(chunk)
     })
     socket.on('end', () => {

@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import type { IncomingHttpHeaders } from 'node:http'
 import type { App } from 'conclave/recipes'
 import { expressRateLimitStore, fastifyRateLimitStore, nestThrottlerStorage } from 'conclave/stores'
+import { rate } from './rate.ts'
 
-export const rate = { limit: 12, perMs: 600_000 }
 const host = '127.0.0.1'
 const kinds = ['exact', 'local'] as const
 const optionsOf = (kind: string) => ({ exact: kind === 'exact' })

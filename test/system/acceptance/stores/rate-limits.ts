@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { sleep, until } from '../../../support/processes/waiting.ts'
 import type { ProgramOf } from '../runner.ts'
-import { rate, type rateLimitServers } from './rate-limit-servers.ts'
+import type { rateLimitServers } from './rate-limit-servers.ts'
+import { rate } from './rate.ts'
 import { Replicas, request, type Replica } from './replicas.ts'
 
 type Kind = 'exact' | 'local'

@@ -75,7 +75,7 @@ export async function written(
   const withOptions = source.replace("import { source } from './peer.ts'", 'const source = options')
   const { code } = await transform(settings + pay + withOptions, {
     loader: 'ts',
-    target: 'node20.19',
+    target: 'node26',
     tsconfigRaw,
   })
   project.write('service.mjs', code)

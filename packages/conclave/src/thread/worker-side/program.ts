@@ -293,7 +293,7 @@ async function serve(data: ProgramData, isFirst = true): Promise<void> {
   const sharedState = new SharedPeerState(memory)
   const outbox = new Outbox<ToApplication>((messages, moved) => {
     sharedState.noteMail()
-    port.postMessage(packMail({ at: guests.lastApplied, messages }), moved)
+    port.postMessage(packMail({ at: guests.lastApplied, messages }), moved ?? [])
   }, queueMicrotask)
   const send = (message: ToApplication): void => outbox.add(message)
   const diagnostics = new DiagnosticsSource(

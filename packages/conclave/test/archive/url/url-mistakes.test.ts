@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import { open, share } from 'conclave'
 import { checkBackup, listBackups, moveBackup } from 'conclave/backup'
 import { connectToService, join } from 'conclave/recipes'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { archiveOption } from '../../../src/archive/url/archive-options.ts'
 import { registryKeys } from '../../../src/options/discovery-options.ts'
@@ -117,7 +117,7 @@ test('a placeholder of a corrected URL is refused too', () => {
   expect(refusalOf('s3://b/shop-<STAGE>')?.text).toContain('a variable')
 })
 
-test('no refusal shows a part of a password', () => {
+test('no refusal shows a part of a password', async () => {
   const piece = fc.constantFrom('hush', '12', '$HUSH', '${hush}', ...'/?#&@:;= '.split(''), ' #')
   const password = fc.array(piece, { maxLength: 5 }).map((pieces) => `${pieces.join('')}hush`)
   const form = fc.constantFrom(
@@ -129,7 +129,7 @@ test('no refusal shows a part of a password', () => {
     's3://bucket/$SHOP?endpoint=http://key:PASSWORD@minio',
     's3://bucket/shop&secretAccessKey=PASSWORD',
   )
-  fc.assert(
+  await fc.assert(
     fc.property(form, password, (url, text) => {
       expect(refusalOf(url.replace('PASSWORD', () => text))?.text).not.toMatch(/hush/i)
     }),

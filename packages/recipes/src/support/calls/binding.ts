@@ -73,9 +73,7 @@ export class Binding {
   }
 
   end(): void {
-    if (!this.#isRunning) return
     this.#isRunning = false
-    callers.end()
   }
 
   /** Lets what the callback has started write again, because its process is the owner again. */

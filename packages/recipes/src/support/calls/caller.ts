@@ -1,12 +1,7 @@
-/**
- * Async context that identifies which application callback started the current code, even across timers.
- * `AsyncLocalStorage` slows down every promise in the process before Node 24, so it is reference-counted, and disabled
- * while unused.
- */
+/** Async context that identifies which application callback started the current code, even across timers. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 
 const storage = new AsyncLocalStorage<ReadonlyMap<object, unknown>>()
-let userCount = 0
 
 /** A value that a function passes on to all code that it starts. */
 export class CallerValue<T> {
@@ -15,15 +10,13 @@ export class CallerValue<T> {
     return storage.getStore()?.get(this) as T | undefined
   }
 
-  /** Calls `fn` with the value set. Pair each call with one `end()`; the value stays readable at least until then. */
+  /** Calls `fn` with the value set. */
   begin<Result>(value: T, fn: () => Result): Result {
-    userCount += 1
     return storage.run(new Map(storage.getStore()).set(this, value), fn)
   }
 
   /** Like `begin`, for the rest of the calling code, and all that it starts. */
   enter(value: T): void {
-    userCount += 1
     storage.enterWith(new Map(storage.getStore()).set(this, value))
   }
 
@@ -37,11 +30,6 @@ export class CallerValue<T> {
   leave(): void {
     const others = this.#others()
     if (others !== undefined) storage.enterWith(others)
-  }
-
-  end(): void {
-    userCount -= 1
-    if (userCount === 0) storage.disable()
   }
 
   /** Returns the context without this value; `undefined` if it has none. */

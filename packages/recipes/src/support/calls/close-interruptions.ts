@@ -82,7 +82,6 @@ export class CloseInterruptions {
     this.shutdownReason = new CoordinationError('ABORTED', 'the app is shutting down')
     // Its listeners belong to no callback, even if one has called `close()`.
     this.#callers.begin([], () => this.#shutdown.abort(this.shutdownReason))
-    this.#callers.end()
   }
 
   /** Notes a call that was refused or has failed. */
@@ -126,9 +125,8 @@ export class CloseInterruptions {
     return { runSignal, over, startedCount, hasReadEnd: false, hasTakenShutdownSignal: false }
   }
 
-  /** Invokes the callback, which runs until `over` aborts. */
-  call<T>(watch: InterruptionWatch, over: LinkedSignal, fn: () => T): T {
-    over.onRelease(() => this.#callers.end())
+  /** Invokes the callback. */
+  call<T>(watch: InterruptionWatch, fn: () => T): T {
     return this.#callers.begin([...(this.#callers.get() ?? []), watch], fn)
   }
 

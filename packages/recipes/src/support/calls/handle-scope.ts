@@ -47,7 +47,6 @@ export class HandleScope<T> {
     if (!this.#isOpen) return
     this.#isOpen = false
     this.#value = undefined
-    scopes.end()
     if (--openCount === 0) for (const name of serverEvents) unsubscribe(name, leaveScopes)
   }
 }

@@ -169,7 +169,7 @@ export class Attempt {
     const [supervisor, watch] = [this.#supervisor, this.#interruptionWatch]
     if (watch === undefined || supervisor.interruptions === undefined)
       return supervisor.begin(this, fn)
-    return supervisor.interruptions.call(watch, this.over, () => supervisor.begin(this, fn))
+    return supervisor.interruptions.call(watch, () => supervisor.begin(this, fn))
   }
 
   /** Records that the callback itself is about to abort its signal, for example with `stop()`. */

@@ -17,7 +17,6 @@ import { stuckMs, type Problem } from '../problem.ts'
 
 /** The attempt that the running code belongs to. */
 const caller = new CallerValue<Attempt>()
-const traced = new Set<Attempt>()
 
 export class Supervisor {
   readonly clock: Clock
@@ -58,7 +57,6 @@ export class Supervisor {
   /** Turns tracing on or off. `callingAttempt` and `isOnStack` need it. */
   trace(isOn: boolean): void {
     this.#frameName = isOn ? nameFrame(this.#frame) : undefined
-    if (!isOn) for (const one of this.#running) untrace(one)
   }
 
   /** Returns the running attempt in whose async context this method is called, if any. */
@@ -85,14 +83,12 @@ export class Supervisor {
   begin<T>(one: Attempt, fn: () => T | PromiseLike<T>): T | PromiseLike<T> {
     this.#running.add(one)
     if (this.#frameName === undefined) return fn()
-    traced.add(one)
     return caller.begin(one, () => this.#frame(fn)) as Promise<T>
   }
 
   end(one: Attempt): void {
     this.#running.delete(one)
     this.#stuck.delete(one)
-    untrace(one)
   }
 
   /** Reports the callback as stuck unless it ends within `stuckMs`. */
@@ -114,8 +110,4 @@ export class Supervisor {
   async ended(): Promise<void> {
     await Promise.all(Array.from(this.#running, ({ over }) => whenAborted(over)))
   }
-}
-
-function untrace(one: Attempt): void {
-  if (traced.delete(one)) caller.end()
 }

@@ -1,5 +1,5 @@
 /** Compares the times of schedules with a model that walks minute by minute through the changes of a zone's clocks. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { scheduleStart } from '../../../src/jobs/schedule/next-step.ts'
 import { nextRun, type Missed } from '../../../src/jobs/times/next-run.ts'
@@ -134,7 +134,7 @@ const offsets = fc
   .map(([quarters, ms]) => quarters * 15 * minuteMs + ms)
 
 describe('schedules across time zones', () => {
-  test('the next and the last time are those of the model, from any moment', () => {
+  test('the next and the last time are those of the model, from any moment', async () => {
     const property = fc.property(
       cases,
       fc.array(offsets, { minLength: 6, maxLength: 6 }),
@@ -150,10 +150,10 @@ describe('schedules across time zones', () => {
       },
     )
 
-    fc.assert(property, seeded)
+    await fc.assert(property, seeded)
   })
 
-  test('a member that wakes when it is told runs each time once, whatever `missed` is', () => {
+  test('a member that wakes when it is told runs each time once, whatever `missed` is', async () => {
     const policies = fc.constantFrom<Missed>('skip', 'once', 'all')
     const property = fc.property(cases, policies, (one, missed) => {
       const plan = { times: timesOf(one), missed, maxLateMs: minuteMs }
@@ -170,10 +170,10 @@ describe('schedules across time zones', () => {
       expect(ran).toEqual(expected)
     })
 
-    fc.assert(property, { ...seeded, numRuns: 60 })
+    await fc.assert(property, { ...seeded, numRuns: 60 })
   })
 
-  test('a record that was written under the same schedule never counts as a changed schedule', () => {
+  test('a record that was written under the same schedule never counts as a changed schedule', async () => {
     const property = fc.property(cases, offsets, (one, offset) => {
       const times = timesOf(one)
       const startedMs = spanOf(one).fromMs + offset
@@ -191,7 +191,7 @@ describe('schedules across time zones', () => {
       })
     })
 
-    fc.assert(property, { ...seeded, numRuns: 60 })
+    await fc.assert(property, { ...seeded, numRuns: 60 })
   })
 })
 

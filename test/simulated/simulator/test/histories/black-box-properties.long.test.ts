@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { checkBlackBox, Random, type CallEntry, type HistoryOperation } from '@conclave/sim'
 import { describe, expect, test } from 'vitest'
 import { drawHistory, everyKind, type Shape } from './generated.ts'
@@ -37,8 +37,8 @@ describe('C11: histories of a correct service', () => {
         kinds: ['create', 'set', 'get', 'local-get', 'delete'],
       },
     ],
-  ])('pass: %s', (_, shape) => {
-    fc.assert(
+  ])('pass: %s', async (_, shape) => {
+    await fc.assert(
       fc.property(seeds, (seed) => {
         const { verdict, problems } = checkBlackBox(drawHistory(seed, shape).entries)
 
@@ -138,10 +138,10 @@ function drawAnything(seed: number): CallEntry[] {
   })
 }
 
-test('the search agrees with a test of every permutation, for small histories', () => {
+test('the search agrees with a test of every permutation, for small histories', async () => {
   let legal = 0
   let total = 0
-  fc.assert(
+  await fc.assert(
     fc.property(seeds, (seed) => {
       const calls = drawAnything(seed)
       const expected = hasOrder(calls)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { checkReplay } from '../../src/histories/replay.ts'
 import { logAsTold } from '../../src/histories/told-log.ts'
@@ -14,8 +14,8 @@ describe('histories of a correct service', () => {
   }
   const seeds = fc.integer({ min: 0, max: 2 ** 31 })
 
-  test('pass with and without zxids', () => {
-    fc.assert(
+  test('pass with and without zxids', async () => {
+    await fc.assert(
       fc.property(seeds, (seed) => {
         const drawn = drawHistory(seed, shape)
         const blind = drawn.entries.map((entry) => ({ ...entry, zxid: undefined }))
@@ -27,8 +27,8 @@ describe('histories of a correct service', () => {
     )
   })
 
-  test("pass with the log made from the clients' answers", () => {
-    fc.assert(
+  test("pass with the log made from the clients' answers", async () => {
+    await fc.assert(
       fc.property(seeds, (seed) => {
         const { entries } = drawHistory(seed, { ...shape, unknownShare: 0, ephemeralShare: 0 })
         const { log } = logAsTold(entries)

@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isAddressPattern, isInRange } from '../../src/model/addresses.ts'
 
@@ -28,8 +28,8 @@ const address = fc.oneof(
   ),
 )
 
-test('addresses and ranges are those of Node’s BlockList', () => {
-  fc.assert(
+test('addresses and ranges are those of Node’s BlockList', async () => {
+  await fc.assert(
     fc.property(address, address, fc.nat(130), (one, range, bits) => {
       const length = { 0: -1, 4: 32, 6: 128 }[isIP(range)] ?? -1
       expect(isAddressPattern(range)).toBe(length >= 0)

@@ -1,7 +1,7 @@
 /** The oracle's own rule of what suffices, and the core's, which must agree and share nothing. */
 import { quorumOf, type Member } from '@conclave/core/internal'
 import { Random } from '@conclave/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { suffices } from '../../src/model/sufficiency.ts'
 import { weighed } from '../../src/workload/weights.ts'
@@ -27,8 +27,8 @@ test('of three groups, two must be won, each by weight', () => {
   expect(suffices(grouped, (id) => id !== 4)).toBe(false)
 })
 
-test('whatever weights are drawn, what suffices here is a quorum there', () => {
-  fc.assert(
+test('whatever weights are drawn, what suffices here is a quorum there', async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.subarray([1, 2, 3, 4, 5]), (seed, peers) => {
       const drawn = weighed(new Random(seed, 'weights'), members)
       expect(suffices(drawn, (id) => peers.includes(id))).toBe(quorumOf(drawn).includes(peers))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ddmin } from '../../src/runner/ddmin.ts'
 
@@ -11,17 +11,17 @@ const holdsAll = (needed: readonly number[]) => (part: readonly number[]) =>
   needed.every((one) => part.includes(one))
 
 describe('ddmin', () => {
-  test('returns exactly the needed items, in their order', () => {
-    fc.assert(
+  test('returns exactly the needed items, in their order', async () => {
+    await fc.assert(
       fc.property(needles, ([items, needed]) => {
         expect(ddmin(items, holdsAll(needed))).toEqual(needed)
       }),
     )
   })
 
-  test('no single item of the result can be left out, for any predicate', () => {
+  test('no single item of the result can be left out, for any predicate', async () => {
     const rule = fc.func(fc.boolean())
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.nat(), { maxLength: 40 }), rule, (items, judge) => {
         const fails = (part: readonly number[]): boolean =>
           part.length === items.length || judge(part)
@@ -36,8 +36,8 @@ describe('ddmin', () => {
     )
   })
 
-  test('finds one item with a logarithmic number of calls', () => {
-    fc.assert(
+  test('finds one item with a logarithmic number of calls', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5_000 }), fc.nat(), (length, at) => {
         const items = Array.from({ length }, (_, index) => index)
         let asked = 0

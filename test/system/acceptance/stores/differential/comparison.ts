@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Project } from '../../../../package/install/project.ts'
 import { Ensemble } from '../../../../support/processes/ensemble.ts'
 import { freePorts } from '../../../../support/processes/free-ports.ts'
@@ -106,7 +106,7 @@ async function compare(replicas: Replicas, paths: Paths): Promise<string> {
   const visitors = (Object.keys(paths) as ServiceName[]).flatMap((service) =>
     [0, 1, 2, 3].map((number) => new Visitor(service, `user-${number}`)),
   )
-  const numbers = fc.sample(fc.noBias(fc.nat()), { seed: 1, numRuns: 10_000 })
+  const numbers = await fc.sample(fc.noBias(fc.nat()), { seed: 1, numRuns: 10_000 })
   const pick = <T>(all: readonly T[]): T => all[numbers.pop()! % all.length]!
   const mismatches: string[] = []
   const counts: Record<string, number> = {}
