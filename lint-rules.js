@@ -60,6 +60,16 @@ export default {
       'BinaryExpression[operator="instanceof"][right.name=/^(Error|RangeError|TypeError|Uint8Array|Buffer|AbortSignal)$/]',
       'Under Jest, our globals differ from those of Node’s own modules: use isError or isBytes of core, or check members.',
     ),
+    'real-scheduling': forbid(
+      [
+        'MemberExpression[property.name=/^(nextTick|setImmediate|queueMicrotask)$/]',
+        ':not(MemberExpression, ImportSpecifier) > Identifier[name=/^(setImmediate|queueMicrotask)$/]',
+        'ImportDeclaration[source.value="node:timers/promises"]',
+        'ImportDeclaration[source.value="node:process"] > ImportSpecifier[imported.name="nextTick"]',
+        'ImportSpecifier[imported.name="setImmediate"]',
+      ].join(', '),
+      'A test runner can fake it: use nextTick, nextMicrotask, nextTurn, startImmediate or sleep of @conclave/runtime.',
+    ),
     'no-async': forbid(
       ':function[async=true], AwaitExpression, ForOfStatement[await=true]',
       `\`step\` runs to completion and never suspends. ${sansIo}`,

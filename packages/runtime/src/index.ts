@@ -61,7 +61,14 @@ export {
   ownTimer,
   takeHoldOfProcess,
 } from './process-hold.ts'
-export { nextMicrotask, nextTick, startImmediate, startTimeout } from './real-timers.ts'
+export {
+  nextMicrotask,
+  nextTick,
+  nextTurn,
+  sleep,
+  startImmediate,
+  startTimeout,
+} from './real-timers.ts'
 export { routeName, Routes, type Route } from './routes.ts'
 export { shortAscii } from './short-ascii.ts'
 export {

@@ -1,9 +1,12 @@
 /**
- * Timers that fire even while a test runner has replaced the platform's with fakes. Peers and sessions need them for
- * real sockets and disks, as a database driver does.
+ * Scheduling that works while a test runner has replaced the platform's functions with fakes. Peers and sessions need it
+ * for real sockets and disks, as a database driver does. The lint rule `real-scheduling` keeps other files from those functions.
  *
- * A callback is given to both the current function and the one found at load time, and runs for whichever fires first. So
- * a test can still advance its fake timers to reach a timeout, and fakes that were on only at load time do no harm.
+ * Ticks, microtasks and immediates use Node's own function, captured at load time. If that was replaced already, they use
+ * a promise, which no runner fakes.
+ *
+ * A timeout has no such substitute. It is given to both the current function and the one found at load time, and runs for
+ * whichever fires first. So a test can still advance its fake timers to reach it.
  */
 import timers from 'node:timers'
 import { scheduler } from 'node:timers/promises'
@@ -19,19 +22,42 @@ interface Timeouts {
 const loaded = { ...timers }
 let isChecked = false
 
+/** Like `queueMicrotask`. */
+export const nextMicrotask: (callback: () => void) => void = isOfNode(queueMicrotask)
+  ? queueMicrotask
+  : (callback) => void Promise.resolve().then(callback)
+
+// oxlint-disable-next-line typescript/unbound-method
+const { nextTick: loadedTick } = process
+
+/** Like `process.nextTick`. */
+export const nextTick: (callback: () => void) => void = isOfNode(loadedTick)
+  ? loadedTick
+  : nextMicrotask
+
+const hasImmediate = isOfNode(loaded.setImmediate)
+
 /** Like `setImmediate`. The returned function cancels the call. */
 export function startImmediate(callback: () => void): () => void {
-  if (!isChecked) void warnIfFake()
-  const { setImmediate, clearImmediate } = timers
-  if (setImmediate === loaded.setImmediate) return arm(callback, setImmediate, clearImmediate)
-  return firstOf(callback, (fire) => [
-    arm(fire, setImmediate, clearImmediate),
-    arm(fire, loaded.setImmediate, loaded.clearImmediate),
-  ])
+  if (hasImmediate) return arm(callback, loaded.setImmediate, loaded.clearImmediate)
+  let isCancelled = false
+  void scheduler.yield().then(() => isCancelled || callback())
+  return () => (isCancelled = true)
+}
+
+/** Resolves in the next turn of the event loop. */
+export function nextTurn(): Promise<void> {
+  return new Promise((resolve) => void startImmediate(resolve))
+}
+
+/** Resolves after `ms`. */
+export function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => void startTimeout(timers, ms, resolve))
 }
 
 /** Like `setTimeout`. The returned function cancels the timer. */
 export function startTimeout(source: Timeouts, ms: number, callback: () => void): () => void {
+  if (!isChecked) void warnIfFake()
   const start = ({ setTimeout, clearTimeout }: Timeouts, fire: () => void): (() => void) => {
     let timer: NodeJS.Timeout
     const onDue = (): void => {
@@ -77,30 +103,24 @@ function firstOf(callback: () => void, start: (fire: () => void) => (() => void)
   return cancel
 }
 
-/** Like `process.nextTick`. Jest fakes that, and marks its fakes with their `clock`. */
-export function nextTick(callback: () => void): void {
-  // oxlint-disable-next-line typescript/unbound-method
-  if ('clock' in process.nextTick) startImmediate(callback)
-  else process.nextTick(callback)
+/**
+ * Recognises Node's own schedulers by the check of their argument. Fakes have no common mark. A mistake costs only
+ * speed, because the substitutes always work.
+ */
+function isOfNode(schedule: (callback: () => void) => unknown): boolean {
+  return String(schedule).includes('validateFunction(')
 }
 
-/** Like `queueMicrotask`, which Jest fakes too. */
-export function nextMicrotask(callback: () => void): void {
-  if ('clock' in queueMicrotask) void Promise.resolve().then(callback)
-  else queueMicrotask(callback)
-}
-
-/** Warns if an immediate does not fire, because no real timer was left at load time. Nobody fakes `scheduler.yield`. */
+/** Warns if an immediate does not fire, because no real timer was left at load time. */
 async function warnIfFake(): Promise<void> {
   isChecked = true
+  if (hasImmediate) return
   const probe = { hasFired: false }
-  startImmediate(() => (probe.hasFired = true))
-  // Other runtimes than Node may lack it.
-  await (scheduler as Partial<typeof scheduler> | undefined)?.yield?.().then(() => {
-    if (probe.hasFired) return
-    warn(
-      'CONCLAVE_FAKE_TIMERS',
-      'Conclave was loaded while the timers were fake, so its calls wait until those are advanced or reset; import it before you enable fake timers',
-    )
-  })
+  timers.setImmediate(() => (probe.hasFired = true))
+  await scheduler.yield()
+  if (probe.hasFired) return
+  warn(
+    'CONCLAVE_FAKE_TIMERS',
+    'Conclave was loaded while the timers were fake, so the heartbeats and elections of a real peer wait until those are advanced or reset; import it before you enable fake timers',
+  )
 }

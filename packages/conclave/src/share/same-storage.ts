@@ -1,8 +1,7 @@
 /** Finds out whether the URL of a process leads to the storage of the peer in its directory, although that has another URL (U22). */
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Call } from '@conclave/core'
 import { IdentityCheck, overdueMs } from '@conclave/core/internal'
-import { machineClock } from '@conclave/runtime'
+import { machineClock, sleep } from '@conclave/runtime'
 import { usingLocation } from '../admin/backup/using-archive.ts'
 import { routeOf } from '../archive/origin.ts'
 import type { ArchiveLocation } from '../archive/url/archive-options.ts'

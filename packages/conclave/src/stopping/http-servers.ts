@@ -6,9 +6,8 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { ServerResponse } from 'node:http'
 import type { Http2Session, ServerHttp2Stream } from 'node:http2'
 import { Server, type Socket } from 'node:net'
-import { nextTick } from 'node:process'
 import type { Caller } from '@conclave/recipes'
-import { isOwnHandle, machineClock } from '@conclave/runtime'
+import { isOwnHandle, machineClock, nextTick } from '@conclave/runtime'
 
 /** How long a closed server keeps a connection on which the client may already be sending its next request. */
 const lingerMs = 250

@@ -6,10 +6,17 @@
 import cluster from 'node:cluster'
 import { constants } from 'node:os'
 import process from 'node:process'
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { CoordinationError, isError, messageOf } from '@conclave/core/internal'
-import { letGoOfProcess, machineClock, takeHoldOfProcess, warn } from '@conclave/runtime'
+import {
+  letGoOfProcess,
+  machineClock,
+  nextTick,
+  nextTurn,
+  sleep,
+  takeHoldOfProcess,
+  warn,
+} from '@conclave/runtime'
 
 const signals = ['SIGTERM', 'SIGINT'] as const
 /** Within this time, Ctrl-C counts once: a terminal sends it to the whole process group, and npm forwards it too. */
@@ -171,7 +178,7 @@ function onUncaught(error: unknown): void {
   }
   process.off('uncaughtException', onUncaught)
   // A throw from this listener would change the exit code to 7.
-  process.nextTick(() => {
+  nextTick(() => {
     throw error
   })
 }

@@ -5,8 +5,8 @@
  *
  * A transport is addressed by its *place*: its server id, or with discovery its port. The fault methods take places.
  */
-import { setImmediate } from 'node:timers'
 import { assert } from '@conclave/core/internal'
+import { startImmediate } from '@conclave/runtime'
 import {
   MemoryTransport,
   type MemoryTransportOptions,
@@ -27,7 +27,7 @@ export class MemoryNetwork implements NetworkOfTransports {
   /**
    * `schedule` may run tasks in any order, each once, but never inside the call. It may delay each route differently.
    */
-  constructor(schedule: NetworkOfTransports['schedule'] = (task) => setImmediate(task)) {
+  constructor(schedule: NetworkOfTransports['schedule'] = startImmediate) {
     this.#schedule = schedule
   }
 

@@ -16,7 +16,7 @@
  */
 import { closeSync, fstatSync, openSync, readdirSync, statSync, type BigIntStats } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
+import { sleep } from '@conclave/runtime'
 
 /** How many times `take` checks for a concurrent claim, and the delay between checks. */
 const maxChecks = 25
@@ -53,7 +53,7 @@ export class DirectoryClaim {
       let others = othersOf(descriptor)
       for (let check = 1; check < maxChecks && others.length > 0; check += 1) {
         if (others.some((other) => other < descriptor)) break
-        await setTimeout(checkIntervalMs)
+        await sleep(checkIntervalMs)
         others = sameAs(descriptor, others)
       }
       if (others.length === 0) return new DirectoryClaim(folder, descriptor)

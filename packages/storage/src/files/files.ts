@@ -5,8 +5,8 @@
  */
 import * as fs from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
 import { isError } from '@conclave/core/internal'
+import { sleep } from '@conclave/runtime'
 
 /** An open file of the log. */
 export interface LogFile {
@@ -242,7 +242,7 @@ export async function rename(from: string, to: string): Promise<void> {
       const isOpen = /^(EPERM|EACCES|EBUSY)$/.test((error as NodeJS.ErrnoException).code ?? '')
       if (!isOpen || attempt > busyRetry.maxRetries) throw error
     }
-    await setTimeout(attempt * busyRetry.retryDelay)
+    await sleep(attempt * busyRetry.retryDelay)
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type PageEnd,
   type Zxid,
 } from '@conclave/core/internal'
+import { nextMicrotask } from '@conclave/runtime'
 import type { Log, LogListener } from '../wal/log.ts'
 import {
   emptyLogState,
@@ -57,7 +58,7 @@ export class MemoryLog {
    */
   constructor(
     state: Partial<Pick<LogState, 'snapshotDirectory' | 'damaged'>> = {},
-    scheduleSync: (sync: () => void) => void = queueMicrotask,
+    scheduleSync: (sync: () => void) => void = nextMicrotask,
   ) {
     this.#scheduleSync = scheduleSync
     this.#durable = { state: { ...emptyLogState, ...state }, start: noPage, pages: [], count: 0 }

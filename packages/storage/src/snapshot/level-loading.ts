@@ -1,11 +1,11 @@
 /** Loads a snapshot from LevelDB, and verifies that it is complete and intact (D2). Can also read a single znode. */
-import { setImmediate } from 'node:timers/promises'
 import {
   CoordinationError,
   type PageEnd,
   type SnapshotRecord,
   type ZnodeRecord,
 } from '@conclave/core/internal'
+import { nextTurn } from '@conclave/runtime'
 import type { Database } from './database.ts'
 import {
   emptyZnode,
@@ -50,7 +50,7 @@ async function loadAll<T>(
       const { bytes } = await reader.read()
       // Each chunk takes a few milliseconds. Yield to the event loop in between.
       orCorruption(database, () => sink.add(recordsIn(unpacker.takePacked(bytes))))
-      await setImmediate()
+      await nextTurn()
     }
     return orCorruption(database, () => sink.finish(reader.summary))
   } finally {

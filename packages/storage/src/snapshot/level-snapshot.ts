@@ -10,7 +10,6 @@
  * summary with its page end are one batch.
  */
 import { basename, dirname, join } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
 import {
   assert,
   type Checkpoint,
@@ -18,6 +17,7 @@ import {
   type PageEnd,
   type ZnodeRecord,
 } from '@conclave/core/internal'
+import { nextTurn } from '@conclave/runtime'
 import { Database } from './database.ts'
 import {
   makeDirectory,
@@ -163,7 +163,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
       let records: number = sliceRecords.first
       while (fillSlice(batch, checkpoint, records)) {
         records = Math.min(records + sliceRecords.more, sliceRecords.upTo)
-        await setImmediate()
+        await nextTurn()
         if (this.#closed !== null) throw new Error('the snapshot was closed')
       }
       putChange(batch, summaryChange(checkpoint.summary))

@@ -8,8 +8,8 @@
  */
 import { open, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
 import { isError } from '@conclave/core/internal'
+import { nextTurn } from '@conclave/runtime'
 import { isMissing } from '../files/files.ts'
 import { crc32c } from '../codec/crc.ts'
 import { internalKeyIn, masked, Reader } from './level-bytes.ts'
@@ -128,7 +128,7 @@ function runsOf(handles: readonly BlockHandle[]): BlockHandle[][] {
 async function readBlocks(file: FileHandle, run: readonly BlockHandle[]): Promise<Buffer[]> {
   const size = run.reduce((sum, handle) => sum + handle.size + trailerBytes, 0)
   const bytes = await readExactly(file, { offset: run[0]?.offset ?? 0, size })
-  await setImmediate()
+  await nextTurn()
   let at = 0
   return run.map((handle) => {
     const block = bytes.subarray(at, at + handle.size)

@@ -20,9 +20,9 @@
  * is reported as corruption (Z12). The exception is a corrupt last append without a mark after it, which looks torn.
  */
 import { join } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 import { CoordinationError, type PageCodec, type PeerId } from '@conclave/core/internal'
+import { nextTurn } from '@conclave/runtime'
 import type { Files } from '../files/files.ts'
 import { CorruptionError } from '../snapshot/snapshot.ts'
 import { emptyLogState, formatPageEnd, refusalOf, replay, type LogState } from './log-state.ts'
@@ -164,7 +164,7 @@ class Recovery {
       this.#chain = chain
       if (offset < nextPause) continue
       nextPause = offset + sliceBytes
-      await setImmediate()
+      await nextTurn()
     }
 
     if (end < bytes.length || end === 0) this.#assertTorn(bytes, { segment, offset })

@@ -1,5 +1,4 @@
 /** Reads the directory of a stopped peer: its identity and its znodes. Also checks its files for corruption. */
-import { setImmediate } from 'node:timers/promises'
 import {
   configPath,
   formatZxid,
@@ -11,7 +10,7 @@ import {
 } from '@conclave/core/internal'
 import type { AclLine, ReadResult, Zxid } from '@conclave/core'
 import { backupStopped, CorruptionError, StoppedStore } from '@conclave/storage'
-import { machineClock } from '@conclave/runtime'
+import { machineClock, nextTurn } from '@conclave/runtime'
 import { publicStat } from '../../session/local/session-results.ts'
 import { publicAcl } from '../../options/call-arguments.ts'
 import { dirOption } from '../../options/options.ts'
@@ -214,7 +213,7 @@ async function* znodesOf(replica: Replica): AsyncGenerator<StoredZnode, void, un
     const below = path === '/' ? '' : path
     for (const name of replica.tree.childrenOf(path).reverse()) waiting.push(`${below}/${name}`)
     yield znode
-    if (count % 1_000 === 0) await setImmediate()
+    if (count % 1_000 === 0) await nextTurn()
   }
 }
 

@@ -3,7 +3,7 @@
  * still needed afterwards. The core's tree/offloading.ts keeps the tree readable meanwhile.
  */
 import { Offloading, type CoordinationError, type Replica } from '@conclave/core/internal'
-import { startImmediate } from '@conclave/runtime'
+import { nextTurn } from '@conclave/runtime'
 import type { DataReader, Snapshot } from '@conclave/storage'
 import { storageError } from './failures.ts'
 
@@ -50,7 +50,7 @@ export class ReplacedTree {
       const { tree } = offloading
       if (this.#current()?.tree !== tree) for (const values of tree.scans.held) values.detach()
       while (this.#isRead(offloading) && offloading.reload(reloadedBytesPerTurn)) {
-        await new Promise<void>((resolve) => void startImmediate(resolve))
+        await nextTurn()
       }
     } finally {
       reader.close()

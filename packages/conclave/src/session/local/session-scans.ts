@@ -9,7 +9,7 @@ import {
   type Zxid,
 } from '@conclave/core/internal'
 import type { Depth, ReadOptions, Scan, ScannedZnode } from '@conclave/core'
-import { startImmediate } from '@conclave/runtime'
+import { nextTurn } from '@conclave/runtime'
 import type { StateScan } from './applied-state.ts'
 import { cancelledBefore, cancellationError } from '../../platform/cancellation.ts'
 import type { SessionHost } from './session-host.ts'
@@ -126,12 +126,6 @@ function publicZnode({ path, at, ...reading }: FoundAt): ScannedZnode {
     data: new Uint8Array(reading.data ?? []),
     stat: publicStat(reading.stat),
   }
-}
-
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => {
-    startImmediate(resolve)
-  })
 }
 
 function overrun(what: string, path: string, maxScanBytes: number): CoordinationError {

@@ -3,7 +3,7 @@ import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import type { ReadResult } from '@conclave/core'
 import { formatSessionId, isError, type MemberAddress } from '@conclave/core/internal'
-import { alignClock, planPeerClose } from '@conclave/runtime'
+import { alignClock, nextMicrotask, nextTurn, planPeerClose } from '@conclave/runtime'
 import { prepareLogThread, serveReader } from '@conclave/storage'
 import type { ThreadJob } from '../../platform/program-thread.ts'
 import { machineClock } from '@conclave/runtime'
@@ -294,7 +294,7 @@ async function serve(data: ProgramData, isFirst = true): Promise<void> {
   const outbox = new Outbox<ToApplication>((messages, moved) => {
     sharedState.noteMail()
     port.postMessage(packMail({ at: guests.lastApplied, messages }), moved ?? [])
-  }, queueMicrotask)
+  }, nextMicrotask)
   const send = (message: ToApplication): void => outbox.add(message)
   const diagnostics = new DiagnosticsSource(
     (channel, message) => send({ type: 'diagnostics', channel, message }),
@@ -333,7 +333,7 @@ async function serve(data: ProgramData, isFirst = true): Promise<void> {
   send({ type: 'opened', status: peer.status() })
   const error = await peer.closed
   // Let the answer to `close` go out first.
-  await new Promise(setImmediate)
+  await nextTurn()
   sharedState.role = 'looking'
   const reply = error === undefined ? { value: undefined } : { error: packError(error) }
   // A start from a bucket replaces the store once. A new thread would compile the engine and the cloud's SDK again.

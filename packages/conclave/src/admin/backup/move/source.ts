@@ -1,7 +1,6 @@
 /** What a move does with the former storage: it reads it, marks it, and seals it once the service has ended. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { CoordinationError, headHoldMs, profileOf, type Head } from '@conclave/core/internal'
-import { machineClock } from '@conclave/runtime'
+import { machineClock, sleep } from '@conclave/runtime'
 import type { Archive } from '@conclave/storage'
 import { download, type Content } from './content.ts'
 import { findHead, noData, rewrite } from './heads.ts'
