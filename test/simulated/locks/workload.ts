@@ -3,6 +3,7 @@ import type { Random } from '@conclave/sim'
 import type { Session } from 'conclave'
 import { join, Lock, type App, type Clock, type Owner } from 'conclave/recipes'
 import { entropyOf } from '../recipes/recipe.ts'
+import { Bookings } from './bookings.ts'
 import type { Faults } from './faults.ts'
 import type { Process } from './processes.ts'
 import { forcedName, type Referee } from './referee.ts'
@@ -46,7 +47,9 @@ export class Worker {
         await clock.sleep(this.#random.pick([1, 50, 200, 800]))
       }
     }
-    await Promise.all([loop(), loop(), loop()])
+    const bookings = new Bookings(this.#stage, app, this.#random)
+    const book = bookings.work((error) => this.#onError(error, knowsTable))
+    await Promise.all([loop(), loop(), loop(), book])
     for (const name of knowsTable ? names : []) {
       const failed = (error: unknown): void => this.#onError(error, true)
       while ((await app.lock(name, () => true).catch(failed)) !== true) await clock.sleep(500)

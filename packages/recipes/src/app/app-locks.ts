@@ -258,7 +258,7 @@ export class AppLocks {
     ending: Ending<T>,
     { awaitRelease }: CheckedRunCall,
   ): Promise<Ran<T>> {
-    const released = releaseAll(locks)
+    const released = releaseAll(locks, ending.writes)
     if (awaitRelease === false) this.#reconnecting.keepOwning(what, released)
     else await released
     const result = resultOf(ending)

@@ -23,7 +23,7 @@ import {
 import { safely } from '../support/application-callbacks.ts'
 import type { Invocation } from '../support/ownership/attempt.ts'
 import { Admission } from '../support/calls/admission.ts'
-import { Bindings, unbound } from '../support/calls/binding.ts'
+import { asPendingWrite, Bindings, unbound } from '../support/calls/binding.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
 import { CloseInterruptions } from '../support/calls/close-interruptions.ts'
@@ -51,6 +51,7 @@ import {
   type SupervisedWork,
   type WorkHealth,
 } from './work.ts'
+import { PendingWrites, sharePendingWrites } from '../support/calls/pending-writes.ts'
 
 /** Opening a session can fail immediately, for example while the peer restarts. */
 const openingBackoff = { fromMs: 100, upToMs: 10_000 }
@@ -88,6 +89,7 @@ export class ReconnectingSession {
   /** Aborts some seconds into a shutdown, when the handles with `ttlMs` are freed. */
   readonly expiringEnd = link()
   readonly bindings = new Bindings()
+  readonly pendingWrites = new PendingWrites()
   readonly admission = new Admission('locks, barriers and other calls that write')
   readonly durables = new Admission('calls of durable()')
   /** Callbacks that run right before `closing` aborts, so the writes that they begin are flushed. They never throw. */
@@ -285,11 +287,13 @@ export class ReconnectingSession {
 
   /** The same for `writing`. */
   readonly pacedWrite: Sessions['during'] = (name, call, task) =>
-    this.writing(name, call, (signal) =>
-      this.admission.admit(name, signal, () =>
-        mustAwaitStorage(this)
-          ? outageEnd(this, this.clock, signal).then(() => task(signal))
-          : task(signal),
+    asPendingWrite(this.pendingWrites, () =>
+      this.writing(name, call, (signal) =>
+        this.admission.admit(name, signal, () =>
+          mustAwaitStorage(this)
+            ? outageEnd(this, this.clock, signal).then(() => task(signal))
+            : task(signal),
+        ),
       ),
     )
 
@@ -495,6 +499,7 @@ export class ReconnectingSession {
     }
     this.#currentSession = this.#latestSession = session
     this.bindings.add(session)
+    sharePendingWrites(session, this.pendingWrites)
     // A custom session source can return a session that has already ended.
     if (session.alive.aborted) replace()
     else onAbort(session.alive, replace)

@@ -9,7 +9,8 @@ import { link, orAborted, type Abortable } from '../support/abort-signals.ts'
 import { CallerValue } from '../support/calls/caller.ts'
 
 /** A held lock, with its internal members. */
-export type Held = HeldLock & Pick<Holding, 'ending' | 'session' | 'mayBeLost' | 'findLoss'>
+export type Held = HeldLock &
+  Pick<Holding, 'ending' | 'session' | 'mayBeLost' | 'findLoss' | 'releaseAfter'>
 
 /** One callback's hold on a reentrant lock. It acts as a mutex for that callback's nested calls. */
 export class Entry {
@@ -90,6 +91,7 @@ function releasedBy(inner: Held, release: () => Promise<void>): Held {
     ending: { value: ending },
     session: { value: session },
     mayBeLost: { get: () => inner.mayBeLost },
+    releaseAfter: { value: release },
     findLoss: { value: () => inner.findLoss() },
   }) as Held
 }

@@ -54,9 +54,9 @@ export async function takeAll(
   }
 }
 
-/** Releases the locks together, so that the call waits once for a quorum. */
-export function releaseAll(locks: readonly Held[]): Promise<unknown> {
-  const releases = locks.map((held) => held.release())
+/** Releases the locks after `writes`, and together, so that the call waits once for a quorum. */
+export function releaseAll(locks: readonly Held[], writes?: Promise<void>): Promise<unknown> {
+  const releases = locks.map((held) => held.releaseAfter(writes))
   return releases.length === 1 && releases[0] !== undefined ? releases[0] : Promise.all(releases)
 }
 

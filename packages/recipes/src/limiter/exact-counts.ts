@@ -27,6 +27,7 @@ import {
 } from './counting/counts.ts'
 import { digestOf } from './counting/digests.ts'
 import { Taker } from './taker.ts'
+import { asPendingWrite } from '../support/calls/binding.ts'
 
 /** What all `Limiter` objects of one name and app share. */
 interface Shared {
@@ -129,7 +130,8 @@ export class ExactCounts implements Counts {
     const { layout } = table.reader
     if (!this.#hashesKeys) return table.change(what, layout.pathOf(key), change, call)
     // If the key already has an entry under its unhashed name, keep using that entry until it expires.
-    return table.reads.findInOrder(what, key, call).then((plain) => {
+    return asPendingWrite(table.reader.context.sessions.pendingWrites, async () => {
+      const plain = await table.reads.findInOrder(what, key, call)
       const path =
         plain === undefined ? layout.pathOfName(digestOf(nameOf(key))) : layout.pathOf(key)
       return table.change(what, path, change, call)

@@ -280,7 +280,7 @@ export class LockSide {
       limits,
     } as const
     const ending = await attempt(supervisor, invocation, () => fn(held))
-    await held.release()
+    await held.releaseAfter(ending.writes)
     const result = resultOf(ending)
     const loss = await held.findLoss()
     if (loss !== undefined) throw lostError(name, loss.cause, result)

@@ -7,13 +7,14 @@ import { codeOf, isRevoked } from '../support/error-codes.ts'
 import { lostHandleError } from '../support/ownership/lost-error.ts'
 import { enumerableGetter, type Owner, type OwnershipProof } from '../support/ownership/owner.ts'
 import { cancel, type Acquisition, type Loss, type Owned, type QueueEntry } from './queue-entry.ts'
+import { pendingWritesOf } from '../support/calls/pending-writes.ts'
 
 /** A lock that this process holds. Release it, or leave the block of `await using`. */
 export interface HeldLock extends Owner, AsyncDisposable {
   /**
-   * Aborts the signal, then releases the lock. Resolves when that is done. Without a quorum, resolves when the
-   * session's lease lapses or another `timeoutMs` has passed, and the release continues in the background. Calling it
-   * again has no effect.
+   * Aborts the signal, waits for the app's writes that have begun since the grant, and releases the lock. Resolves when
+   * that is done. Without a quorum, resolves when the session's lease lapses or another `timeoutMs` has passed, and the
+   * release continues in the background. Calling it again has no effect.
    */
   readonly release: () => Promise<void>
   /** Like `release()`, but rejects with `LOCK_LOST` if another owner may have run before the end of the block. */
@@ -30,6 +31,10 @@ export class Holding implements HeldLock {
   readonly #acquisition: Acquisition
   readonly #node: QueueEntry
   readonly #ownership: Owned
+  /** How many writes had begun before the grant. */
+  #writeCount: number
+  /** The writes that the release waits for. */
+  #writes: Promise<void> | undefined
   #released: Promise<void> | undefined
   #onRelease: (() => void) | undefined
   #onOwnRelease: (() => void) | undefined
@@ -41,6 +46,7 @@ export class Holding implements HeldLock {
     this.#acquisition = acquisition
     this.#node = node
     this.#ownership = ownership
+    this.#writeCount = pendingWritesOf(this.session).count
     Object.defineProperty(this, 'signal', Holding.#signal)
     this.token = ownership.token
     this.proof = ownership.proof
@@ -107,11 +113,16 @@ export class Holding implements HeldLock {
     const ownership = await this.#node
       .own(this.#acquisition, signal)
       .catch(async (error: unknown) => {
-        this.#released ??= this.#node.leave()
-        throw await cancel(this.#node, this.#acquisition, error)
+        this.#writes ??= this.#writesSinceGrant()
+        this.#released ??= this.#leave()
+        if (this.#writes === undefined) throw await cancel(this.#node, this.#acquisition, error)
+        // The znode is deleted in the background, after the writes.
+        this.#released.catch(() => undefined)
+        throw error
       })
     if (typeof ownership === 'string') return undefined
     const renewed = new Holding(this.#acquisition, this.#node, ownership)
+    renewed.#writeCount = this.#writeCount
     if (this.#isReleased()) {
       await renewed.release()
       return undefined
@@ -123,7 +134,12 @@ export class Holding implements HeldLock {
   /** An arrow function, so that callers can destructure it: `({ release }) => …`. */
   readonly release = (): Promise<void> => {
     this.#onOwnRelease?.()
-    return (this.#released ??= this.#release())
+    return (this.#released ??= this.#release(this.#writesSinceGrant()))
+  }
+
+  /** Like `release`, at the end of a callback, whose own pending `writes` are known. */
+  releaseAfter(writes: Promise<void> | undefined): Promise<void> {
+    return (this.#released ??= this.#release(writes))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -136,11 +152,16 @@ export class Holding implements HeldLock {
   /** Releases the lock in place of its owner, who may still work. */
   expire(cause: unknown): Promise<void> {
     if (!this.#isReleased()) this.#expiry = { cause }
-    return (this.#released ??= this.#release())
+    return (this.#released ??= this.#release(this.#writesSinceGrant()))
   }
 
   #isReleased(): boolean {
     return this.#released !== undefined
+  }
+
+  /** The async context does not always show which code has the lock, so all writes of the app count. */
+  #writesSinceGrant(): Promise<void> | undefined {
+    return pendingWritesOf(this.session).settled(this.#writeCount)
   }
 
   #findDoubt(): Loss | undefined {
@@ -163,7 +184,7 @@ export class Holding implements HeldLock {
     const { session, clock } = this.#node.queue
     const { what, timeoutMs = Infinity } = this.#acquisition
     const limits = { timeoutMs: Math.min(timeoutMs, confirmationMs) }
-    const left = this.#node.leave().then(
+    const left = this.#leave().then(
       () => true,
       () => false,
     )
@@ -172,16 +193,22 @@ export class Holding implements HeldLock {
     return hasLeft === true ? this.#findDeletion() : doubt
   }
 
-  #release(): Promise<void> {
+  #release(writes: Promise<void> | undefined): Promise<void> {
+    this.#writes = writes
     this.#doubt = this.#findDoubt()
     // Abort the signal first: the next owner must not start before this one has been told to stop.
     this.#ownership.finish(`${this.#acquisition.what} was released`)
     this.#onRelease?.()
     const { session, clock } = this.#node.queue
     const { what, timeoutMs } = this.#acquisition
-    const left = timeoutMs === undefined ? this.#node.leaveWhileCertain?.() : undefined
+    const isPlain = timeoutMs === undefined && writes === undefined
+    const left = isPlain ? this.#node.leaveWhileCertain?.() : undefined
     if (left !== undefined) return withCaller(left)
     const deadline = new Deadline({ timeoutMs }, clock, what, session.certain())
-    return deadline.awaitAtMost(this.#node.leave())
+    return deadline.awaitAtMost(this.#leave())
+  }
+
+  #leave(): Promise<void> {
+    return this.#writes?.then(() => this.#node.leave()) ?? this.#node.leave()
   }
 }

@@ -43,6 +43,7 @@ import { checkKey, keyOf, keyToStore, plainKeyOf } from '../table/layout.ts'
 import type { ResultOf } from '../table/key-reads.ts'
 import { MapView } from './map-view.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
+import { asPendingWrite } from '../support/calls/binding.ts'
 
 const maxValueBytes = 512 * 1024
 const writeKeys = ['ttlMs', ...callKeys]
@@ -265,12 +266,14 @@ export class SharedMap<T = unknown> {
       Promise.all(
         paths.splice(0).map(async (path) => this.#table.change(what, path, removeEntry, limits)),
       )
-    await this.#table.catchUp(what, limits)
-    for await (const chunk of this.#table.chunks(what, limits, () => false, prefix)) {
-      paths.push(...chunk.unread, ...chunk.found.map(({ path }) => path))
-      if (paths.length >= maxChunkSize) await removeListed()
-    }
-    await removeListed()
+    await asPendingWrite(this.#tables.context.sessions.pendingWrites, async () => {
+      await this.#table.catchUp(what, limits)
+      for await (const chunk of this.#table.chunks(what, limits, () => false, prefix)) {
+        paths.push(...chunk.unread, ...chunk.found.map(({ path }) => path))
+        if (paths.length >= maxChunkSize) await removeListed()
+      }
+      await removeListed()
+    })
   }
 
   /**

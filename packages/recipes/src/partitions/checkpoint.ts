@@ -16,6 +16,8 @@ import { findEach } from '../support/calls/find-each.ts'
 import { decodeJson, encodeJson, type JsonValue } from '../support/encoding/json-text.ts'
 import type { Owner } from '../support/ownership/owner.ts'
 import { ensureZnode, isConflict, retry, type Dependencies } from '../support/writes/retry.ts'
+import { asPendingWrite } from '../support/calls/binding.ts'
+import { pendingWritesOf } from '../support/calls/pending-writes.ts'
 
 const limit = { maxBytes: 65_536, remedy: 'store it elsewhere, and commit a reference' }
 
@@ -74,7 +76,8 @@ export class CheckpointZnode {
       })
       this.#written = this.#waiting.catch(() => undefined)
     }
-    await this.#waiting
+    const waiting = this.#waiting
+    await asPendingWrite(pendingWritesOf(this.#dependencies.session), () => waiting)
   }
 
   async #write({ text, exact }: JsonValue): Promise<void> {

@@ -88,6 +88,7 @@ export class PartitionRun {
     const invocation = { name, kind: 'lasting', session, signal: ending } as const
     const ended = await attempt(supervisor, invocation, () => work({ signal, token, proof }))
     this.stop('the function of this partition has ended')
+    await ended.writes
     return {
       isEarly: ended.abort === undefined,
       failure: ended.state === 'failed' ? ended : undefined,

@@ -24,6 +24,7 @@ import type { ValueZnode } from './large/chunks.ts'
 import { LargeReader, type Content, type Reading } from './large/large-reader.ts'
 import { chunkBytesBounds, isManifest, maxTextBytes, unset } from './large/manifest.ts'
 import { ValueText, type ValueFormat } from './value-text.ts'
+import { PendingUpdates } from './pending-updates.ts'
 
 /** Options of a value. */
 export interface ValueOptions<T> extends ValueFormat<T> {
@@ -70,6 +71,7 @@ export class Value<T> implements AsyncDisposable {
   readonly #initial: T
   readonly #onInvalid: (error: CoordinationError) => void
   readonly #writer: ExactWriter
+  readonly #updates: PendingUpdates
   readonly #context: { readonly clock: Clock; readonly entropy: Entropy }
   readonly #large: LargeParts | undefined
   #current: T
@@ -103,6 +105,7 @@ export class Value<T> implements AsyncDisposable {
     this.#initial = options.initial
     this.#onInvalid = safely('onInvalid', onInvalid)
     this.#writer = new ExactWriter(path, clock, entropy)
+    this.#updates = new PendingUpdates(this.#sessions)
     this.#large = this.#largePartsOf(options)
     this.#text = new ValueText(options, maxTextBytes)
     this.#current = options.initial
@@ -140,14 +143,16 @@ export class Value<T> implements AsyncDisposable {
     checkFunction(change, `update of value ${this.#path}`)
     checkCallOptions(call)
     const compute = async (content: Content): Promise<string> =>
-      this.#text.format(await change(this.#baseOf(content, change)))
+      this.#text.format(await this.#updates.awaitChange(change(this.#baseOf(content, change))))
     const write = this.#createWrite(compute)
-    const text = await this.#sessions.writing(this.#name, call, (signal) =>
-      this.#writer.inTurn(signal, async () => {
-        const sessions = this.#sessions
-        if (isInOutage(sessions)) await outageEnd(sessions, sessions.clock, signal)
-        return inSession(sessions, signal, (session) => write(this.#znodeIn(session, signal)))
-      }),
+    const text = await this.#updates.track(() =>
+      this.#sessions.writing(this.#name, call, (signal) =>
+        this.#writer.inTurn(signal, async () => {
+          const sessions = this.#sessions
+          if (isInOutage(sessions)) await outageEnd(sessions, sessions.clock, signal)
+          return inSession(sessions, signal, (session) => write(this.#znodeIn(session, signal)))
+        }),
+      ),
     )
     return this.#text.parse(text)
   }

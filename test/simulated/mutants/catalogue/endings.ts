@@ -59,8 +59,8 @@ export const endingMutants: readonly Mutant[] = [
     'a release waits for a quorum, whatever the timeoutMs of its call',
     {
       file: 'lock/held-lock.ts',
-      from: 'return deadline.awaitAtMost(this.#node.leave())',
-      to: 'return this.#node.leave()',
+      from: 'return deadline.awaitAtMost(this.#leave())',
+      to: 'return this.#leave()',
     },
     simulated,
   ),

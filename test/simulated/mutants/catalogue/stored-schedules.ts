@@ -37,7 +37,7 @@ export const storedScheduleMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/partitions/checkpoint.ts`,
-        from: '    await this.#waiting\n',
+        from: '    await asPendingWrite(pendingWritesOf(this.#dependencies.session), () => waiting)\n',
         to: '',
       },
     ],

@@ -74,6 +74,8 @@ interface Unstored<T> {
   readonly run: Run
   readonly stored: StoredRun
   readonly outcome: Outcome<T> | undefined
+  /** The writes that the function has left pending. The run ends after them. */
+  readonly writes?: Promise<void> | undefined
   /** Scopes the timers of the caller's wait. Released once the outcome is stored. */
   readonly storing: LinkedSignal
   /** Set if the caller gets the outcome only after the bucket has it. */
@@ -182,7 +184,8 @@ export class OnceRun<T> {
   /** Stores the outcome of the last run, if that is pending. */
   async #store(znode: RunZnode): Promise<Outcome<T> | undefined> {
     if (this.#unstored === undefined) return undefined
-    const { run, stored, outcome, storing, saving, lost } = this.#unstored
+    const { run, stored, outcome, storing, saving, lost, writes } = this.#unstored
+    if (writes !== undefined) await writes
     const isStored = await znode.end(run, stored)
     // `#unstored` outlasts this wait: if a restore loses the result, the next session stores it again.
     if (isStored && saving !== undefined) await saving.in(znode.session, [storing, this.#cancelled])
@@ -396,7 +399,7 @@ export class OnceRun<T> {
     const certain = session.certain()
     const isInDoubt = ending.state === 'done' && certain.aborted
     const lost = isInDoubt ? { error: lostError(name, certain.reason, ending.value) } : undefined
-    this.#unstored = { run, ...ended, storing: link(), saving, lost }
+    this.#unstored = { run, ...ended, storing: link(), saving, lost, writes: ending.writes }
     if (saving !== undefined) this.#limitSaving(saving, this.#unstored.storing)
     else if (ended.outcome !== undefined) this.#limitStoring(session, ended.outcome, this.#unstored)
   }

@@ -126,6 +126,7 @@ export async function performRun(
     }
   }
   context.onEnded(ended)
+  if (ending.writes !== undefined) await ending.writes
   await znode.end(run, ended)
   // Until its end is saved too, a crash makes the run look interrupted. Nothing needs to wait for that.
   if (rules.durable) session.saved({ signal: stopping }).catch(() => undefined)

@@ -20,6 +20,7 @@ import type { AddAllError, AddedJob, AddOptions, NewJob } from '../types.ts'
 import { refuseBullMqOptions, refuseJobName } from '../bullmq-habits.ts'
 import { addJobs, type PlacedJob } from '../writing/changes.ts'
 import { batchLimits } from '../writing/writer.ts'
+import { asPendingWrite } from '../../support/calls/binding.ts'
 
 const addKeys = [...jobKeys, ...callKeys]
 const newJobKeys = ['data', ...jobKeys]
@@ -45,25 +46,9 @@ export class Producer {
     return { id, isNew }
   }
 
-  async addAll(jobs: readonly NewJob[], call: Call | undefined): Promise<AddedJob[]> {
-    const what = `addAll() of ${this.#what}`
-    const added: AddedJob[] = []
-    let count = 0
-    try {
-      checkCallOptions(call)
-      const checked = this.#checkAll(what, jobs)
-      const limits = remainingLimits(call, this.#link.state.host.sessions.clock)
-      for (count = checked.length; added.length < count;) {
-        const change = addJobs(nextPartOf(checked, added.length))
-        const { placed, refusal } = await this.#link.submit(what, change, limits())
-        for (const { id, isNew } of placed) added.push({ id, isNew })
-        this.#link.attendance.onAdded()
-        if (refusal !== undefined) throw refusal
-      }
-      return added
-    } catch (error) {
-      throw addAllError(error, added, count)
-    }
+  addAll(jobs: readonly NewJob[], call: Call | undefined): Promise<AddedJob[]> {
+    const { pendingWrites } = this.#link.state.host.sessions
+    return asPendingWrite(pendingWrites, () => this.#addInParts(jobs, call))
   }
 
   async run(data: unknown, options: AddOptions | undefined): Promise<unknown> {
@@ -117,6 +102,27 @@ export class Producer {
         throw new CoordinationError(codeOf(cause) ?? 'BAD_ARGUMENT', message, { cause })
       }
     })
+  }
+
+  async #addInParts(jobs: readonly NewJob[], call: Call | undefined): Promise<AddedJob[]> {
+    const what = `addAll() of ${this.#what}`
+    const added: AddedJob[] = []
+    let count = 0
+    try {
+      checkCallOptions(call)
+      const checked = this.#checkAll(what, jobs)
+      const limits = remainingLimits(call, this.#link.state.host.sessions.clock)
+      for (count = checked.length; added.length < count;) {
+        const change = addJobs(nextPartOf(checked, added.length))
+        const { placed, refusal } = await this.#link.submit(what, change, limits())
+        for (const { id, isNew } of placed) added.push({ id, isNew })
+        this.#link.attendance.onAdded()
+        if (refusal !== undefined) throw refusal
+      }
+      return added
+    } catch (error) {
+      throw addAllError(error, added, count)
+    }
   }
 
   async #addOne(what: string, job: CheckedJob, call: Call | undefined): Promise<PlacedJob> {

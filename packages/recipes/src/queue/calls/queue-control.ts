@@ -20,6 +20,7 @@ import { countJobsBy } from '../reading/inspection.ts'
 import { getJob, listJobs, parcelsInOrder, type Reading } from '../reading/jobs.ts'
 import type { ClearOptions, QueueControl, StoredJob } from '../types.ts'
 import { clearParcel, removeJob, retryJob, type Change } from '../writing/changes.ts'
+import { asPendingWrite } from '../../support/calls/binding.ts'
 
 const parcelsPerClear = 128
 const limitBounds = { min: 1, max: 1_000, what: 'a number of jobs' }
@@ -44,9 +45,11 @@ export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Res
     return withCaller(link.submit(`${method}() of ${what}`, of(id), call))
   }
   const setPaused = (method: string, isPaused: boolean) => (call?: Call) =>
-    sessions.writing(`${method}() of ${what}`, call, (signal) =>
-      inSession(sessions, signal, (session) =>
-        orUnknown(`${method}() of ${what}`, state.change(session, { isPaused }, signal), signal),
+    asPendingWrite(sessions.pendingWrites, () =>
+      sessions.writing(`${method}() of ${what}`, call, (signal) =>
+        inSession(sessions, signal, (session) =>
+          orUnknown(`${method}() of ${what}`, state.change(session, { isPaused }, signal), signal),
+        ),
       ),
     )
   return {
@@ -74,7 +77,7 @@ export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Res
       ),
     retry: (id, call) => change('retry', id, call, retryJob),
     remove: (id, call) => change('remove', id, call, removeJob),
-    clear: (options) => clear(link, options),
+    clear: (options) => asPendingWrite(sessions.pendingWrites, () => clear(link, options)),
     pause: setPaused('pause', true),
     resume: setPaused('resume', false),
   }

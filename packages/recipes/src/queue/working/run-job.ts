@@ -62,8 +62,9 @@ export async function runJob(claim: Claim, context: RunContext): Promise<End> {
     // A function that has blocked the event loop returns before its signal has had a chance to abort.
     couldStopEarly = (hasAborted && signal.isExposed) || binding.hasRefused
   })
-  if (rules.abandonAfterMs === undefined) binding.end()
+  if (rules.abandonAfterMs === undefined) binding.endAfterWrites()
   signal.release()
+  if (ending.writes !== undefined) await ending.writes
   const isLateEnd = ending.abort === 'lost' && couldStopEarly === false
   return ending.state === 'done' || isLateEnd ? { type: 'done' } : endOf(ending, claim, context)
 }

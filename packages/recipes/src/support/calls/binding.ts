@@ -5,6 +5,8 @@
  * The async context carries the binding. A write that finds one is cancelled when that session ends. So it is never sent
  * in a later session, and can still share a batch with any other write. After `forceRelease` or `abandonAfterMs` the
  * session lives on, so only the writes that begin later are refused.
+ *
+ * A binding also knows which of those writes are pending, because the ownership ends only after them.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -12,11 +14,13 @@ import { link, listen, type LinkedSignal } from '../abort-signals.ts'
 import { CallerValue } from './caller.ts'
 import { HandleScope } from './handle-scope.ts'
 import { codeOf, isRevoked } from '../error-codes.ts'
+import { PendingWrites, pendingWritesOf, type PendingWrite } from './pending-writes.ts'
 
 /** The bindings of the calling callback and of those around it, the outermost first. */
 const callers = new CallerValue<readonly Binding[]>()
 /** Only the sessions of apps are replaced, so the owners in other sessions need no binding. */
 const replaceable = new WeakSet<Session>()
+const noBindings: readonly Binding[] = []
 
 /** What a callback owns by. */
 export interface Tenure {
@@ -35,6 +39,8 @@ export class Binding {
   #tenure: Tenure
   #abandonment: Error | undefined
   #isRunning = false
+  /** Most callbacks write nothing, and need no list. */
+  #writes: PendingWrites | undefined
 
   /** `name` is for errors, such as `lock invoice/7`. */
   constructor(name: string, tenure: Tenure) {
@@ -74,6 +80,23 @@ export class Binding {
 
   end(): void {
     this.#isRunning = false
+  }
+
+  /** Like `end`, once the pending writes have settled. The later steps of a call such as `addAll` must stay bound. */
+  endAfterWrites(): void {
+    const settled = this.writesSettled()
+    if (settled === undefined) this.end()
+    else void settled.then(() => this.end())
+  }
+
+  /** Counts a write as the callback's. See `PendingWrites.add`. */
+  addWrite(twin: PendingWrite): PendingWrite {
+    return (this.#writes ??= new PendingWrites()).add(twin)
+  }
+
+  /** Resolves when the callback's writes have settled that are pending now. Returns `undefined` if there are none. */
+  writesSettled(): Promise<void> | undefined {
+    return this.#writes?.settled()
   }
 
   /** Lets what the callback has started write again, because its process is the owner again. */
@@ -146,6 +169,25 @@ export class Bindings {
     // A scope also reaches code beside its handle. If only that lock is revoked, a later ownership shows that this is such code.
     const latest = callback ?? handles.at(-1)
     return handles.find(({ session }) => session.alive.aborted) ?? latest
+  }
+}
+
+/** Enters a write into the list of its app or session, and into those of the calling callbacks. End it when it settles. */
+export function beginWrite(list: PendingWrites): PendingWrite {
+  let write = list.add()
+  for (const binding of callers.get() ?? noBindings)
+    if (binding.isRunning && pendingWritesOf(binding.session) === list)
+      write = binding.addWrite(write)
+  return write
+}
+
+/** Runs a call that writes, and counts it as pending through all its steps. */
+export async function asPendingWrite<T>(list: PendingWrites, call: () => Promise<T>): Promise<T> {
+  const write = beginWrite(list)
+  try {
+    return await call()
+  } finally {
+    write.end()
   }
 }
 

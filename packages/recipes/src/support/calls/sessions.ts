@@ -16,6 +16,7 @@ import type { Admission } from './admission.ts'
 import type { Bindings } from './binding.ts'
 import type { StorageWitness } from './storage-outage.ts'
 import { asWaitTimeout } from './wait-timeout.ts'
+import { pendingWritesOf, type PendingWrites } from './pending-writes.ts'
 
 /** The backoff after a failure that leaves the session alive, such as `BUSY`. */
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
@@ -28,6 +29,7 @@ export interface Sessions extends StorageWitness {
   readonly bindings?: Bindings
   /** Set for an app. */
   readonly admission?: Admission
+  readonly pendingWrites: PendingWrites
   readonly clock: Clock
   readonly entropy: Entropy
   /** Aborts when the app begins to close. */
@@ -111,10 +113,12 @@ class OneSession implements Sessions {
   readonly entropy: Entropy
   readonly closing = link()
   readonly drained = this.closing
+  readonly pendingWrites: PendingWrites
   readonly #session: Session
 
   constructor(session: Session, clock: Clock, entropy: Entropy) {
     this.#session = session
+    this.pendingWrites = pendingWritesOf(session)
     this.clock = clock
     this.entropy = entropy
   }

@@ -19,6 +19,7 @@ import type { InterruptionWatch } from '../calls/close-interruptions.ts'
 import { codeOf, isAbortFor, isCausedBy, isEnding } from '../error-codes.ts'
 import { Binding } from '../calls/binding.ts'
 import type { Supervisor } from './supervisor.ts'
+import { pendingWritesOf } from '../calls/pending-writes.ts'
 
 /** Time limits for a callback that hangs. */
 export interface TimeLimits {
@@ -83,7 +84,11 @@ export interface Invocation {
  * The outcome of a callback. `abort` says why its signal aborted, if it did: the callback `asked` for that itself, was
  * `stopped`, hit its `timeout`, or `lost` its ownership.
  */
-export type Ending<T> = { readonly abort: Abort | undefined } & (
+export type Ending<T> = {
+  readonly abort: Abort | undefined
+  /** Set if the callback has left writes pending, and resolves when they have settled. End the ownership only then. */
+  readonly writes?: Promise<void>
+} & (
   | { readonly state: 'done'; readonly value: T }
   | { readonly state: 'failed'; readonly error: unknown }
   | { readonly state: 'interrupted'; readonly error: unknown; readonly hasReturned: boolean }
@@ -110,14 +115,15 @@ export async function attempt<T>(
   try {
     running = binding === undefined ? current.call(fn) : binding.begin(() => current.call(fn))
     const { abandoned } = current
-    return current.returned(await (abandoned ? Promise.race([running, abandoned]) : running))
+    const value = await (abandoned ? Promise.race([running, abandoned]) : running)
+    return current.withWrites(current.returned(value))
   } catch (error) {
-    return current.threw(error)
+    return current.withWrites(current.threw(error))
   } finally {
     // A function that is abandoned still runs.
     if (current.abandoned !== undefined)
-      void Promise.allSettled([running]).then(() => binding?.end())
-    else if (invocation.binding === undefined) binding?.end()
+      void Promise.allSettled([running]).then(() => binding?.endAfterWrites())
+    else if (invocation.binding === undefined) binding?.endAfterWrites()
     supervisor.end(current)
     current.over.abort(undefined)
     releaseSession?.()
@@ -140,6 +146,8 @@ export class Attempt {
   readonly binding: Binding | undefined
   readonly #supervisor: Supervisor
   readonly #interruptionWatch: InterruptionWatch | undefined
+  /** For a callback without a binding: how many writes had begun in its session before it. */
+  readonly #writeCount: number = 0
   #abort: Abort | undefined
   #abandon: ((error: Error) => void) | undefined
   #abandonment: CoordinationError | undefined
@@ -149,7 +157,9 @@ export class Attempt {
     this.invocation = invocation
     this.binding =
       invocation.binding ?? Binding.of(invocation.name, invocation.session, invocation.signal)
-    const { kind, rerun, signal, stopping, limits } = invocation
+    const { kind, rerun, session, signal, stopping, limits } = invocation
+    if (this.binding === undefined && session !== undefined)
+      this.#writeCount = pendingWritesOf(session).count
     if (rerun !== undefined)
       this.#interruptionWatch = supervisor.interruptions?.watch(
         this.over,
@@ -222,6 +232,20 @@ export class Attempt {
     if (abort === 'timeout')
       return { state: 'failed', abort, error: isExpected ? signal.reason : error }
     return { state: 'interrupted', abort, error, hasReturned: false }
+  }
+
+  /**
+   * Adds the pending writes to the ending. Without a binding, any write in the session may be the callback's. Nothing
+   * waits for an abandoned callback.
+   */
+  withWrites<T>(ending: Ending<T>): Ending<T> {
+    const { session } = this.invocation
+    if (session === undefined || this.#abandonment !== undefined) return ending
+    const writes =
+      this.binding === undefined
+        ? pendingWritesOf(session).settled(this.#writeCount)
+        : this.binding.writesSettled()
+    return writes === undefined ? ending : { ...ending, writes }
   }
 
   /** A suffix for error messages, which warns that the result is stored despite the abort. */

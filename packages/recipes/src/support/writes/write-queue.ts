@@ -19,6 +19,7 @@ import { BacklogRoom } from '../calls/backlog-room.ts'
 import { retry } from './retry.ts'
 import { inSession, type Sessions } from '../calls/sessions.ts'
 import { isInOutage, outageEnd } from '../calls/storage-outage.ts'
+import { beginWrite } from '../calls/binding.ts'
 
 /**
  * How many microtasks to yield after a batch, so that its callers can submit their next calls. Slower callers join a
@@ -93,7 +94,7 @@ export class WriteQueue<
 
   /**
    * Adds a call to the lane of `path`. `what` prefixes its error messages, and `size` is the memory that it needs.
-   * Throws `BUSY`. With `'free'` the call uses up no room, so the caller must bound such calls.
+   * Throws `BUSY`. A `'free'` call changes nothing, and uses up no room, so the caller must bound such calls.
    */
   submit(
     path: string,
@@ -115,7 +116,9 @@ export class WriteQueue<
     const lane = this.lane(path)
     this.#count += count
     this.#bytes += bytes
+    const pending = size === 'free' ? undefined : beginWrite(this.#sessions.pendingWrites)
     const call = this.timeouts.begin<Result>(what, 'commit', options, path, () => {
+      pending?.end()
       this.#count -= count
       this.#bytes -= bytes
       this.#options.onSettled?.(item)
