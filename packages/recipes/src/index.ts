@@ -56,7 +56,7 @@ export { orAborted } from './support/abort-signals.ts'
 export { Deadline } from './support/calls/deadline.ts'
 export { isWaitTimeout, type WaitTimeout } from './support/calls/wait-timeout.ts'
 export { Semaphore } from './lock/semaphore.ts'
-export { unbound } from './support/calls/binding.ts'
+export { housekeeping } from './support/calls/binding.ts'
 export type { Owner, OwnershipProof } from './support/ownership/owner.ts'
 export {
   Partitioner,

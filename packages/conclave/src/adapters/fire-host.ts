@@ -1,6 +1,6 @@
 /** What the claims of fires need from an app, or from the single session that node-cron's adapter also takes. */
 import type { Call, Session } from '@conclave/core'
-import { warnOfError, type App } from '@conclave/recipes'
+import { housekeeping, warnOfError, type App } from '@conclave/recipes'
 import { isApp } from '../options/require-app.ts'
 
 export interface FireHost {
@@ -23,7 +23,7 @@ export function fireHostOf(source: App | Session): FireHost {
     return {
       path: source.path,
       renewsSessions: true,
-      session: (call) => source.session(call),
+      session: (call) => housekeeping(() => source.session(call)),
       waitsForStorage: () => source.storageTrouble !== undefined,
       isClosed: () => source.health().state === 'closed',
       duringGrace: (name, run) => source.duringGrace(name, run),

@@ -220,8 +220,7 @@ export class KeyvConclave {
   }
 
   #open(name: string): SharedMap | DirectMap {
-    // No overload takes a `direct` that is only known at run time.
-    return this.#app.map(name, this.#options as MapOptions)
+    return this.#app.mapOfStore(name, this.#options)
   }
 
   get #map(): SharedMap | DirectMap {

@@ -4,12 +4,12 @@
  */
 import type { Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { encodeName, systemClock, type App } from '@conclave/recipes'
+import { encodeName, housekeeping, systemClock, type App } from '@conclave/recipes'
 
 /** Returns that time. It is now for a new job, and for one whose `timing` has changed. */
 export async function timerStartMs(app: App, name: string, timing: string): Promise<number> {
   const path = childPath(childPath(app.path, 'timers'), encodeName(name, 'a job'))
-  const session = await app.session()
+  const session = await housekeeping(() => app.session())
   const znode = await session.find(path, { read: 'linearizable' })
   const text = Buffer.from(znode?.data ?? []).toString()
   const [, startMs, stored] = /^(\d+) (.*)$/s.exec(text) ?? []

@@ -62,7 +62,7 @@ export interface LockCall extends LockRunCall {
 export interface AcquireCall extends HoldCall {
   /**
    * Time from the grant until the lock releases itself, in ms. Its signal aborts first, and nothing is reported.
-   * Default: it is held until `release()`.
+   * The holder's later writes are not refused. Default: it is held until `release()`.
    */
   readonly ttlMs?: number | undefined
 }

@@ -30,13 +30,18 @@ export class AppMaps {
     this.#router = router
   }
 
+  /** Returns the path of a map. */
+  pathOf(name: string, isDirect: boolean): string {
+    const folder = childPath(this.#appPath, isDirect ? mapFolders.direct : mapFolders.logged)
+    return childPath(folder, encodeName(name, 'one of the maps'))
+  }
+
   open<T>(name: string, options?: MapOptions | DirectMapOptions): SharedMap<T> | DirectMap<T> {
     const isDirect = flagOption(
       (options as Partial<DirectMapOptions> | undefined)?.direct,
       'direct',
     )
-    const folder = childPath(this.#appPath, isDirect ? mapFolders.direct : mapFolders.logged)
-    const path = childPath(folder, encodeName(name, 'one of the maps'))
+    const path = this.pathOf(name, isDirect)
     if (this.#isDirectByName.get(name) === !isDirect) {
       const advice = `this app already uses map ${name} ${isDirect ? 'without' : 'with'} direct: true; give each kind of map its own name`
       throw badOption('direct', isDirect, advice)

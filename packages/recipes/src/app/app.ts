@@ -51,7 +51,7 @@ import type { Entropy } from '../support/entropy.ts'
 import { encodeName } from '../support/encoding/names.ts'
 import { remainingLimits } from '../support/calls/deadline.ts'
 import { checkFunction, splitCall } from '../support/option-checks.ts'
-import { unbound } from '../support/calls/binding.ts'
+import { housekeeping } from '../support/calls/binding.ts'
 import type { Owner } from '../support/ownership/owner.ts'
 import { certainty } from '../support/ownership/ownership.ts'
 import type { Problem } from '../support/problem.ts'
@@ -574,18 +574,34 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
+   * @internal `map`, for a store: a lost handle refuses its writes only in the handle's scope. With `direct`, the result is
+   * a `DirectMap`.
+   */
+  mapOfStore<T>(name: string, options: MapOptions | undefined): SharedMap<T> {
+    const map = this.map<T>(name, options)
+    const isDirect = (options as Partial<DirectMapOptions> | undefined)?.direct === true
+    this.#reconnecting.bindings.guard.addStore((this.#maps as AppMaps).pathOf(name, isDirect))
+    return map
+  }
+
+  /**
    * Returns a rate limit for each key, over all members:
    * `await app.limiter('search', { limit: 100, perMs: 60_000 }).take(ip)`. Throws `BAD_OPTION` if this app has used the
    * name with another `perMs`.
    */
   limiter(name: string, options: LimiterOptions): Limiter {
-    const limiter = this.limiterOfAdapter(name, options)
+    const limiter = this.#limiter(name, options)
     this.#windows.claim(name, options)
     return limiter
   }
 
   /** @internal `limiter`, with any number of windows for a name: a framework gives each route its own keys and window. */
   limiterOfAdapter(name: string, options: LimiterOptions): Limiter {
+    this.#reconnecting.bindings.guard.addStore(this.#pathOf('limiters', name))
+    return this.#limiter(name, options)
+  }
+
+  #limiter(name: string, options: LimiterOptions): Limiter {
     return new Limiter(
       this.#tables,
       this.#localLimiters,
@@ -742,7 +758,7 @@ export class App<Peer = any> implements AsyncDisposable {
   /** Waits until there is a session with a valid lease. */
   async ready(call?: Call): Promise<void> {
     this.#reconnecting.refuseClosed('ready()')
-    await unbound(() => this.session(call))
+    await housekeeping(() => this.session(call))
   }
 
   /**

@@ -18,21 +18,41 @@ export class Handles {
     this.#reconnecting = reconnecting
   }
 
-  /** Supervises a granted lock, and binds the writes in its scope. */
+  /** Supervises a granted lock, and binds the writes that may be its holder's. */
   keep(what: string, held: Holding, call: HandleCall, scope: HandleScope<Binding>): void {
     const { ttlMs } = call
-    const { clock, drained } = this.#reconnecting
+    const { clock, drained, bindings } = this.#reconnecting
+    const { session, ending: signal } = held
     // The binding outlasts a loss: that is when it refuses writes.
     const bound = link(drained)
-    scope.begin(new Binding(what, { session: held.session, signal: held.ending, isHandle: true }))
+    const ofScope = new Binding(what, { session, signal, handle: 'scope' })
+    const ofGuard = new Binding(what, { session, signal, handle: 'guard' })
+    scope.begin(ofScope)
     bound.onRelease(scope.end)
+    const onLost = bindings.guard.add(ofGuard, bound)
+    const checkLoss = (): void => {
+      if (ofGuard.loss !== undefined) onLost()
+    }
+    bound.onRelease(listen(session.alive, checkLoss))
+    bound.onRelease(listen(signal, checkLoss))
+    checkLoss()
+    const abandon = (reason: Error): void => {
+      for (const binding of [ofScope, ofGuard]) binding.abandon(reason)
+      onLost()
+    }
     held.onOwnRelease(() => bound.abort(undefined))
     if (ttlMs !== undefined) after(clock, ttlMs, bound, () => bound.abort(undefined))
-    this.#reconnecting.keepOwning(what, this.#supervise(what, held, call), ttlMs !== undefined)
+    const supervised = this.#supervise(what, held, call, abandon)
+    this.#reconnecting.keepOwning(what, supervised, ttlMs !== undefined)
   }
 
   /** Supervises a handle until it is released or expires, its session ends, or shutdown stops waiting for it. */
-  async #supervise(what: string, held: Holding, call: HandleCall): Promise<void> {
+  async #supervise(
+    what: string,
+    held: Holding,
+    call: HandleCall,
+    abandon: (reason: Error) => void,
+  ): Promise<void> {
     const { clock, closing, onError } = this.#reconnecting
     const over = link(held.session.alive)
     held.onRelease(() => over.abort(undefined))
@@ -62,11 +82,13 @@ export class Handles {
     }
     if (closing.aborted) giveUp()
     else over.onRelease(closing.onAbort(giveUp))
-    await attemptLocked(
+    const ending = await attemptLocked(
       this.#reconnecting,
       { name: what, session: undefined, signal: held.ending, limits: call },
       () => whenAborted(over),
     )
+    // Only `abandonAfterMs` makes this wait fail.
+    if (ending.state !== 'done') abandon(ending.error as Error)
     over.abort(undefined)
     await held.expire(held.ending.reason)
   }

@@ -17,7 +17,7 @@ import type { Claim } from '../queue/working/claims.ts'
 import { idOf } from '../queue/working/run-job.ts'
 import { QueueWorker } from '../queue/working/worker.ts'
 import { updateData, type Change } from '../queue/writing/changes.ts'
-import { unbound } from '../support/calls/binding.ts'
+import { housekeeping, unbound } from '../support/calls/binding.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { packValue } from '../support/encoding/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
@@ -85,9 +85,10 @@ function beginWork(
   const dependencies = {
     state,
     grace: reconnecting.grace,
-    requestTurn: () => link.requestTurn(),
+    requestTurn: () => housekeeping(() => link.requestTurn()),
     update: (claim: Claim, data: unknown) => update(link, claim, data),
-    submit: (change: Change<boolean>) => link.submit(`the worker of ${what}`, change, undefined),
+    submit: (change: Change<boolean>) =>
+      housekeeping(() => link.submit(`the worker of ${what}`, change, undefined)),
   }
   const worker = new QueueWorker(dependencies, fn, checkWorkerOptions(options, `work() of ${what}`))
   const task = reconnecting.eachSession(what, (...given) => worker.workIn(...given), {

@@ -88,7 +88,7 @@ export class ReconnectingSession {
   readonly interruptions = new CloseInterruptions(this.closing, this.retiring)
   /** Aborts some seconds into a shutdown, when the handles with `ttlMs` are freed. */
   readonly expiringEnd = link()
-  readonly bindings = new Bindings()
+  readonly bindings: Bindings
   readonly pendingWrites = new PendingWrites()
   readonly admission = new Admission('locks, barriers and other calls that write')
   readonly durables = new Admission('calls of durable()')
@@ -125,6 +125,7 @@ export class ReconnectingSession {
   constructor(first: Session | undefined, options: ReconnectingOptions) {
     this.#options = options
     this.#reloadable = options.origin && new ReloadableTasks(options.origin)
+    this.bindings = new Bindings(options.clock)
     this.grace = new Grace(options.clock, this.drained)
     this.onError = safely('onError', (error: unknown, work: string) =>
       unbound(() => options.onError(error, work)),

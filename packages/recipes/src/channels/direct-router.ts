@@ -18,6 +18,7 @@ import { Backlog, BacklogBudget, type DirectGapReason, type WaitingMessage } fro
 import { Listener, type Callbacks } from './listener.ts'
 import type { RelayLine, RelayPlace } from './relay-line.ts'
 import { subscriptionOf, type ChannelSubscription } from './router.ts'
+import { housekeeping } from '../support/calls/binding.ts'
 
 /** The limit of the messages that wait to leave the process, and of those that wait for busy listeners. */
 const maxQueuedBytes = 32 * 1024 * 1024
@@ -206,12 +207,12 @@ export class DirectRouter {
   /** Makes the app's `close` wait for a call that has no connection yet, as for any write. */
   #holdClose<T>(call: PendingCall<T>): void {
     if (this.#host.closing.aborted) return
-    this.#host
-      .writing?.(call.what, undefined, (flushed) => {
+    housekeeping(() =>
+      this.#host.writing?.(call.what, undefined, (flushed) => {
         call.over.onRelease(listen(flushed, () => call.fail(flushed.reason)))
         return call.promise.catch(() => undefined)
-      })
-      .catch(() => undefined)
+      }),
+    )?.catch(() => undefined)
   }
 
   #onOpened(): void {

@@ -50,6 +50,7 @@ export class LocalLimiters {
     // Throws for a name that is too long.
     topic()
     const checkpointPath = `${path}/checkpoint`
+    tables.context.sessions.bindings?.guard.addStore(checkpointPath)
     const checkpoint = new SharedMap(tables, `checkpoint of limiter ${name}`, checkpointPath)
     const location = {
       name: `limiter ${name}`,

@@ -6,7 +6,7 @@ import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
 import type { Entry, Mutation, Capacity } from '@conclave/core/internal'
 import { integerOption, withCaller } from '@conclave/runtime'
 import { codeOf } from '../support/error-codes.ts'
-import { unbound } from '../support/calls/binding.ts'
+import { housekeeping } from '../support/calls/binding.ts'
 import { localWaitMs } from './contact.ts'
 import { Cursor, type Chunk } from './cursor.ts'
 import { ExpiryIndex } from './expiry-index.ts'
@@ -211,7 +211,7 @@ export class Tables {
     const table = new Table(new TableReader(this.context, name, path))
     this.#open.set(path, table)
     if (this.context.sessions.isGuest === true) return table
-    unbound(() => table.sweeper.run()).then(
+    housekeeping(() => table.sweeper.run()).then(
       () => this.#open.delete(path),
       // The app is closing. Keep the table for callbacks that are still running.
       () => undefined,

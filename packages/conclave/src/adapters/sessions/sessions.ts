@@ -90,7 +90,7 @@ export class Sessions {
     checkCallOptions(this.#call)
     this.#app = app
     this.#name = `map ${name}`
-    this.#map = app.map(name, ofMap)
+    this.#map = app.mapOfStore(name, ofMap)
     // A session keeps a finite expiry, so that `touch` can tell when it needs no write.
     this.#ttlMs = ofMap.ttlMs === Infinity ? 10_000 * dayMs : (ofMap.ttlMs ?? dayMs)
     this.touches = !flagOption(disableTouch, 'disableTouch')

@@ -13,8 +13,8 @@ import {
   DirectChannels,
   encodeName,
   Group,
+  housekeeping,
   systemClock,
-  unbound,
   type App,
   type AppHealth,
   type Member,
@@ -205,7 +205,7 @@ export class Link {
   sendPart(part: Part, onFailed?: OnFailed): void {
     const carrier = this.#carrier as DirectCarrier<Part>
     const publish = (): Promise<void> => carrier.publish(part, part[1])
-    this.#lastSent = unbound(publish).then(this.#onSent, this.#failingWith(onFailed))
+    this.#lastSent = housekeeping(publish).then(this.#onSent, this.#failingWith(onFailed))
   }
 
   report(error: unknown): void {
@@ -252,7 +252,7 @@ export class Link {
 
   /** This server's own sockets get a broadcast in any case, so it does not depend on the ownership of its caller. */
   #publish(bytes: Buffer, to: string | null, onFailed?: OnFailed): Promise<boolean> {
-    return unbound(() => this.#publishParts(bytes, to, this.#failingWith(onFailed)))
+    return housekeeping(() => this.#publishParts(bytes, to, this.#failingWith(onFailed)))
   }
 
   #failingWith(onFailed: OnFailed | undefined): (error: unknown) => false {

@@ -17,7 +17,7 @@ import { listen, orAborted } from '../../support/abort-signals.ts'
 import { Backoff } from '../../support/backoff.ts'
 import { codeOf, isEnding } from '../../support/error-codes.ts'
 import { isTransient } from '../../support/writes/retry.ts'
-import { unbound } from '../../support/calls/binding.ts'
+import { housekeeping } from '../../support/calls/binding.ts'
 import { inSession } from '../../support/calls/sessions.ts'
 import { silenceError } from '../../support/calls/wait-timeout.ts'
 import { Wakeup } from '../../support/wakeup.ts'
@@ -269,7 +269,9 @@ export class Exchange {
     const isKnown = this.confirmedUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
     const options = { maxAgeMs: isKnown ? this.#maxAgeMs : undefined, maxBytes: retention.maxBytes }
     // The message has the takes of all callers.
-    const published = unbound(() => this.#location.topic(options).publish(message, { timeoutMs }))
+    const published = housekeeping(() =>
+      this.#location.topic(options).publish(message, { timeoutMs }),
+    )
     return { published, keyCount: deltas.length }
   }
 

@@ -4,7 +4,7 @@
  */
 import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { unbound } from '../../support/calls/binding.ts'
+import { housekeeping } from '../../support/calls/binding.ts'
 import { codeOf, isEnding } from '../../support/error-codes.ts'
 import type { DirectMapsHost } from './holders.ts'
 
@@ -45,7 +45,7 @@ export class Invalidations {
     earlier?.abort(replaced)
     const own = new AbortController()
     this.#keys.set(id, own)
-    void unbound(() => map.delete(key, { signal: own.signal, timeoutMs: Infinity }))
+    void housekeeping(() => map.delete(key, { signal: own.signal, timeoutMs: Infinity }))
       .then(
         () => (this.#reportedCode = undefined),
         (error: unknown) => own.signal.aborted || this.#report(name, error),
@@ -68,7 +68,7 @@ export class Invalidations {
         this.#clearing.delete(name)
       }
     }
-    unbound(clear).catch((error: unknown) => this.#report(name, error))
+    housekeeping(clear).catch((error: unknown) => this.#report(name, error))
   }
 
   #report(name: string, cause: unknown): void {

@@ -11,10 +11,12 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { link, listen, type LinkedSignal } from '../abort-signals.ts'
+import type { Clock } from '../clock.ts'
 import { CallerValue } from './caller.ts'
 import { HandleScope } from './handle-scope.ts'
 import { codeOf, isRevoked } from '../error-codes.ts'
 import { PendingWrites, pendingWritesOf, type PendingWrite } from './pending-writes.ts'
+import { exemptUpTo, HandleGuard, refusalMs } from './handle-guard.ts'
 
 /** The bindings of the calling callback and of those around it, the outermost first. */
 const callers = new CallerValue<readonly Binding[]>()
@@ -27,8 +29,11 @@ export interface Tenure {
   readonly session: Session
   /** The signal of the callback. */
   readonly signal: LinkedSignal
-  /** True for a handle of `acquire`, which binds the code after that call (handle-scope.ts). */
-  readonly isHandle?: boolean
+  /**
+   * Set for a handle of `acquire`. It has a binding for the code after that call (handle-scope.ts), and one for all code
+   * that no ownership covers (handle-guard.ts).
+   */
+  readonly handle?: 'scope' | 'guard'
 }
 
 /** One callback, from its call until `end`. */
@@ -135,19 +140,29 @@ export class Binding {
 
   #refuse(cause: unknown): CoordinationError {
     this.hasRefused = true
-    const [who, remedy] =
-      this.#tenure.isHandle === true
-        ? ['code that has acquired', 'call release()']
-        : ['function of', 'let the function end']
-    const message = `the ${who} ${this.#name} can no longer write, because another owner may have taken over: ${messageOf(cause)}; ${remedy}`
+    const message = this.#explain(`another owner may have taken over: ${messageOf(cause)}`)
     const code = this.session.alive.aborted ? (codeOf(cause) ?? 'SESSION_EXPIRED') : 'ABORTED'
     return new CoordinationError(code, message, { cause })
+  }
+
+  #explain(why: string): string {
+    const [name, { handle }] = [this.#name, this.#tenure]
+    if (handle === undefined)
+      return `the function of ${name} can no longer write, because ${why}; let the function end`
+    return handle === 'scope'
+      ? `the code that has acquired ${name} can no longer write, because ${why}; call release()`
+      : `this process has lost ${name}, and refuses for up to ${refusalMs} ms all writes that may be its holder's, because ${why}; call release() when the signal aborts, or use lock() instead of acquire()`
   }
 }
 
 /** The bindings of one app. A callback's calls to another app are not bound. */
 export class Bindings {
+  readonly guard: HandleGuard<Binding>
   readonly #sessions = new WeakSet<Session>()
+
+  constructor(clock: Clock) {
+    this.guard = new HandleGuard(clock)
+  }
 
   /** Notes a session of the app. */
   add(session: Session): void {
@@ -161,14 +176,16 @@ export class Bindings {
     return own?.find(isLost) ?? own?.[0]
   }
 
-  /** Like `current`, but the handles that the calling code has acquired count too. */
-  ofWrite(): Binding | undefined {
+  /** Like `current`, but handles count too. `path` is that of the map, limiter or topic, if the write has one. */
+  ofWrite(path?: string): Binding | undefined {
     const callback = this.current()
     const handles = HandleScope.values<Binding>().filter((one) => this.#sessions.has(one.session))
     if (callback !== undefined && isLost(callback)) return callback
     // A scope also reaches code beside its handle. If only that lock is revoked, a later ownership shows that this is such code.
     const latest = callback ?? handles.at(-1)
-    return handles.find(({ session }) => session.alive.aborted) ?? latest
+    return (
+      handles.find(({ session }) => session.alive.aborted) ?? latest ?? this.guard.bindingOf(path)
+    )
   }
 }
 
@@ -191,9 +208,14 @@ export async function asPendingWrite<T>(list: PendingWrites, call: () => Promise
   }
 }
 
-/** Calls `fn` outside every binding. For loops, listeners and shared writes, which a callback only happens to start. */
+/** Calls `fn` outside every binding. For loops and listeners, which a callback only happens to start. */
 export function unbound<T>(fn: () => T): T {
-  return callers.without(() => HandleScope.outside(fn))
+  return callers.without(() => HandleScope.outside(() => exemptUpTo.without(fn)))
+}
+
+/** Like `unbound`, for Conclave's own writes. They are no owner's, so not even a lost handle refuses them. */
+export function housekeeping<T>(fn: () => T): T {
+  return unbound(() => exemptUpTo.begin(Infinity, fn))
 }
 
 function isLost({ loss }: Binding): boolean {

@@ -124,7 +124,7 @@ export class WriteQueue<
       this.#options.onSettled?.(item)
       lane.onSettled()
     })
-    this.#sessions.bindings?.ofWrite()?.cancelAtLoss(call.over, (error) => call.fail(error))
+    this.#sessions.bindings?.ofWrite(path)?.cancelAtLoss(call.over, (error) => call.fail(error))
     if (!call.isSettled) lane.add({ item, call })
     return call.promise
   }
