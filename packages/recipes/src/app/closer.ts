@@ -110,7 +110,10 @@ export class Closer {
     await resolves(this.#app, this.#leaveGroup(), { timeoutMs: briefStepMs })
   }
 
-  /** Resolves when the runs and calls in progress have ended, or with the grace period. A `close()` can change that. */
+  /**
+   * Resolves when the runs and calls in progress have ended, or with the grace period. A `close()` can change that.
+   * Handles count for only 5 s.
+   */
   earlierWorkEnded(): Promise<void> {
     const app = this.#app
     return app.grace.earlierEnded(() => {

@@ -43,7 +43,7 @@ export class Handles {
     held.onOwnRelease(() => bound.abort(undefined))
     if (ttlMs !== undefined) after(clock, ttlMs, bound, () => bound.abort(undefined))
     const supervised = this.#supervise(what, held, call, abandon)
-    this.#reconnecting.keepOwning(what, supervised, ttlMs !== undefined)
+    this.#reconnecting.keepHandle(what, supervised, ttlMs !== undefined)
   }
 
   /** Supervises a handle until it is released or expires, its session ends, or shutdown stops waiting for it. */

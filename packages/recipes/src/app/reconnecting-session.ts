@@ -318,13 +318,17 @@ export class ReconnectingSession {
     return await withCaller(this.#track(name, this.grace.during(task)))
   }
 
-  /**
-   * Like `owning`, for work that continues after the call has returned, such as a held handle. Errors go to `onError`.
-   * The grace period waits only briefly for a handle that `expires`, which must end at `expiringEnd`.
-   */
-  keepOwning(name: string, rest: Promise<unknown>, expires = false): void {
-    const owned = expires ? this.grace.duringExpiring(rest) : this.grace.during(() => rest)
-    this.#track(name, owned).catch((error: unknown) => this.onError(error, name))
+  /** Like `owning`, for work that continues after the call has returned, such as a release. Errors go to `onError`. */
+  keepOwning(name: string, rest: Promise<unknown>): void {
+    this.#keep(
+      name,
+      this.grace.during(() => rest),
+    )
+  }
+
+  /** The same for a handle. The grace period waits only briefly for one that `expires`, which must end at `expiringEnd`. */
+  keepHandle(name: string, held: Promise<unknown>, expires: boolean): void {
+    this.#keep(name, expires ? this.grace.duringExpiring(held) : this.grace.duringHandle(held))
   }
 
   /** Returns true if the current code may have been started by the callback `name` of the task `work`. */
@@ -473,6 +477,10 @@ export class ReconnectingSession {
       const either = link(ending, limits)
       return task(either.signal).finally(() => either.release())
     })
+  }
+
+  #keep(name: string, running: Promise<unknown>): void {
+    this.#track(name, running).catch((error: unknown) => this.onError(error, name))
   }
 
   #track<T>(name: string, running: Promise<T>): Promise<T> {

@@ -11,7 +11,10 @@ const pollMs = 250
 const finePollMs = 25
 /** How long new calls alone keep the grace period open. A loop of locks would otherwise use it up, and be aborted midway. */
 const tailMs = 2_000
-/** How long a handle with `ttlMs` delays a shutdown. It may have been left to expire. */
+/**
+ * How long a handle with `ttlMs` delays a shutdown: it may have been left to expire. Any handle delays the application's
+ * cleanup this long, which may be what releases it.
+ */
 const expiringMs = 5_000
 
 export class Grace {
@@ -25,6 +28,9 @@ export class Grace {
   #lateCount = 0
   /** How many of the running calls have begun before `earlierEnded`; `undefined` until that is called. */
   #earlierCount: number | undefined
+  /** How many of the running calls are handles without `ttlMs`, and how many of the earlier calls. */
+  #handleCount = 0
+  #earlierHandleCount = 0
   /** Since when only those have been running. */
   #tailSinceMs: number | undefined
   /** How many of the running calls are blocked on another owner. */
@@ -82,6 +88,17 @@ export class Grace {
     }
   }
 
+  /** Like `during`, for a handle. `earlierEnded` waits for it only until `expired` aborts. */
+  duringHandle<T>(held: Promise<T>): Promise<T> {
+    const isEarlier = this.#earlierCount === undefined
+    this.#handleCount += 1
+    if (isEarlier) this.#earlierHandleCount += 1
+    return this.during(() => held).finally(() => {
+      this.#handleCount -= 1
+      if (isEarlier) this.#earlierHandleCount -= 1
+    })
+  }
+
   /** Like `during`, for a handle with `ttlMs`. It counts only until `expired` aborts. */
   duringExpiring<T>(held: Promise<T>): Promise<T> {
     this.during(() => orAborted(held, this.expired)).catch(() => undefined)
@@ -122,20 +139,25 @@ export class Grace {
 
   /**
    * Resolves when the calls that are running now have ended, when all calls are blocked, or when `isOver` returns true.
-   * Unlike `give`, it neither waits for later calls nor leads to their refusal.
+   * Unlike `give`, it neither waits for later calls nor leads to their refusal, and it waits for handles only some seconds.
    */
   async earlierEnded(isOver: () => boolean): Promise<void> {
     this.#earlierCount ??= this.#runningCount
     let blockedPollCount = 0
-    while (this.#earlierCount > 0 && blockedPollCount < pollMs / finePollMs && !isOver()) {
+    while (blockedPollCount < pollMs / finePollMs && !isOver()) {
+      const waitsForHandles = !this.expired.aborted
+      if (this.#earlierCount <= (waitsForHandles ? 0 : this.#earlierHandleCount)) return
       const changeCount = this.#changeCount
       await this.#clock.sleep(finePollMs)
-      blockedPollCount = this.#isBlockedSince(changeCount) ? blockedPollCount + 1 : 0
+      const isBlocked = this.#isBlockedSince(changeCount, waitsForHandles ? 0 : this.#handleCount)
+      blockedPollCount = isBlocked ? blockedPollCount + 1 : 0
     }
   }
 
-  #isBlockedSince(changeCount: number): boolean {
-    return this.#waitingCount === this.#runningCount && this.#changeCount === changeCount
+  /** Returns true if all calls have been blocked since then, except `ignoredCount` of them. */
+  #isBlockedSince(changeCount: number, ignoredCount = 0): boolean {
+    const isBlocked = this.#waitingCount + ignoredCount === this.#runningCount
+    return isBlocked && this.#changeCount === changeCount
   }
 
   async #wait(untilMs: number, cannotFinish: () => boolean): Promise<void> {
