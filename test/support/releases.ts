@@ -18,12 +18,13 @@ export const commits = {
   '0.9.0': '55af8566',
   '0.10.0': 'c7765fd1',
   '0.11.0': 'a7cec280',
+  '0.12.0': 'a534dd28',
 } as const
 export type Version = keyof typeof commits
 export const versions = Object.keys(commits) as Version[]
 
 /** The only release whose programs must keep working, and whose peers share an ensemble with today's. */
-export const lastRelease = '0.11.0'
+export const lastRelease = '0.12.0'
 
 /** Returns true if the version is `first` or a later one. */
 export function isAtLeast(version: Version, first: Version): boolean {

@@ -1,4 +1,4 @@
-/** T3: maps, counters and limiters beside real replicas of the last release, which knows no batches, while the leaders are killed. */
+/** T3: maps, counters and limiters beside real replicas of the last release, while the leaders are killed. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'

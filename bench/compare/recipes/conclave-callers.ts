@@ -115,7 +115,7 @@ async function realTimeCallsOf(app: App): Promise<Calls> {
   return {
     ...manyKeysCallsOf(app.map('many')),
     async 'cache-get'(name) {
-      // Not before the call, because `zk://` and the last release refuse a direct map.
+      // Not before the call, because `zk://` refuses a direct map.
       const pages = app.map<string>('pages', { direct: true })
       return (await pages.get(name)) ?? pages.set(name, page)
     },

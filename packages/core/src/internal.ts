@@ -191,7 +191,7 @@ export {
   type Shortfall,
 } from './batch/write-set.ts'
 export { batchRefusals } from './leader/prepare-batch.ts'
-export { batchStandIn, type BatchRequest } from './state/request.ts'
+export type { BatchRequest } from './state/request.ts'
 export { minSharedReadingBytes } from './host/shared-readings.ts'
 export { forwardingBounds } from './host/forwarding-bounds.ts'
 export { ReplicaBuilder } from './state/replica-builder.ts'
@@ -355,6 +355,7 @@ export {
   lockGenerations,
   lockNotices,
   lockOps,
+  offNotice,
   type LeaseClock,
   type LockBatch,
   type LockLine,
@@ -366,7 +367,6 @@ export {
   type LockValue,
 } from './api/lock-line.ts'
 export { maxTableBytes } from './locks/lock-batches.ts'
-export { offNotice } from './locks/lock-leader.ts'
 export { recordPath, switchedData, tokenOfRecord } from './locks/lock-paths.ts'
 export { leaseFraction } from './host/local-deadlines.ts'
 export { isLockMessage, type LockMessage } from './step/lock-messages.ts'

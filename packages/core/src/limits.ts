@@ -203,11 +203,6 @@ export interface Timing {
    * `silentPeerMs`. Default: 50.
    */
   readonly electionSettleMs: number
-  /**
-   * Time for which a leader must have seen only peers newer than 0.11.0, in ms, before the locks of an existing service
-   * switch to the lock table. Until then, a rollback works. Default: 3,600,000.
-   */
-  readonly lockSwitchMs: number
 }
 
 export const defaultTiming: Timing = {
@@ -215,7 +210,6 @@ export const defaultTiming: Timing = {
   silentPeerMs: 1_000,
   diskStallMs: 2_000,
   electionSettleMs: 50,
-  lockSwitchMs: 3_600_000,
 }
 
 /** The longest time for which the others wait for the holder of a read lease. All peers must agree. */

@@ -216,8 +216,6 @@ const messages: { readonly [T in Message['type']]: fc.Arbitrary<Of<T>> } = {
   'save-refusal': message('save-refusal', {}),
   'relief-request': message('relief-request', {}),
   'relief-offer': message('relief-offer', {}),
-  'spread-request': message('spread-request', {}),
-  spread: message('spread', { upTo: zxid }),
   'leader-ack': message('leader-ack', { upTo: zxid }),
   commit: message('commit', { upTo: zxid, digest: fc.string({ maxLength: 64 }) }),
   requests: message('requests', { requests: fc.array(forwarded, { maxLength: 12 }) }),

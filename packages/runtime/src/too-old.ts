@@ -1,6 +1,6 @@
 /** How messages describe a process of a release that this one does not run beside. */
 
-const oldestRelease = '0.11.0'
+const oldestRelease = '0.12.0'
 
 export const tooOld = {
   /** Follows a subject, such as "peer 2". */

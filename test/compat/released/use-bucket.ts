@@ -8,7 +8,6 @@ const turn = await app.counter('turns').add(1)
 const orders = await Promise.all(Array.from({ length: turn - 1 }, (_, at) => map.get(`${at + 1}`)))
 await map.set(`${turn}`, `order ${turn}`)
 const migratedIn = await app.once('migration', () => turn)
-// A lock would switch a new service to the lock table, after which the last release gets none.
-const token = await app.semaphore('invoice', 1, (held) => String(held.token))
+const token = await app.lock('invoice', (held) => String(held.token))
 await app.close()
 process.stdout.write(JSON.stringify({ orders, migratedIn, token }))

@@ -23,7 +23,7 @@ export class Process {
     this.#wires = kind === 'embedded' ? undefined : new WireSessions(world, kind)
   }
 
-  /** Opens a session as soon as that is possible. A process of 0.11.0 knows no lock table. */
+  /** Opens a session as soon as that is possible. Without `knowsTable`, its locks are znodes, as before a switch. */
   async connect(knowsTable = true): Promise<Session> {
     for (;;) {
       const opening = async (): Promise<Session> =>

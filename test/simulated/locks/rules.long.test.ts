@@ -3,7 +3,6 @@ import type { Session } from 'conclave'
 import { Lock } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 import { Scene } from './scene.ts'
-import { lockSwitchMs } from './world.ts'
 
 const pair = { peerCount: 2, hasBucket: true }
 
@@ -311,7 +310,7 @@ describe('L9, L10: operators', () => {
   })
 
   test('locks work after a change of the data of their folder, and a restart', async () => {
-    const scene = await Scene.start({ switchesLate: true })
+    const scene = await Scene.start({})
     const { app } = await scene.join(1)
     await (await app.session()).set('/shop/locks', '')
     await scene.reboot(1)
@@ -320,7 +319,7 @@ describe('L9, L10: operators', () => {
   })
 
   test('the deletion of the folder revokes its holders, and keeps waiters and tokens', async () => {
-    const scene = await Scene.start({ switchesLate: true })
+    const scene = await Scene.start({})
     const [a, b] = [await scene.join(1), await scene.join(1)]
     const held = await scene.take(a, 'x')
     const next = scene.wish(b, 'x')
@@ -343,7 +342,6 @@ describe('L10: the switch', () => {
     const scene = await Scene.start({})
     const old = await scene.join(1, 'port', false)
     const held = await scene.take(old, 'x')
-    await scene.clock.sleep(lockSwitchMs)
     const wish = scene.wish(await scene.join(1), 'x')
     expect(await scene.overlaps(held, wish, 3_000)).toBe(false)
 
@@ -352,22 +350,23 @@ describe('L10: the switch', () => {
     expect(wish.held!.token).toBeGreaterThan(held.token)
     for (const name of ['x', 'y'])
       await expect(old.app.tryLock(name, () => 1)).rejects.toMatchObject({ code: 'NO_AUTH' })
-    // That is what stops it under a leader of 0.11.0.
     const { acl } = await (await old.app.session()).getAcl('/shop/locks')
     expect(acl).toMatchObject([{ permissions: 'rwda' }])
   })
 
-  test('a folder that had znodes switches only after an hour', async () => {
-    const scene = await Scene.start({ switchesLate: true })
-    const [old, a] = [await scene.join(1, 'port', false), await scene.join(1)]
-    const isInTable = (): Promise<boolean> =>
-      a.app.lock('x', ({ token }) => (token & 0x8000_0000n) > 0)
-    expect(await isInTable()).toBe(false)
-    expect(await old.app.lock('x', () => 1)).toBe(1)
+  test('a folder that had znodes switches at its first use, also while a voter is down', async () => {
+    const scene = await Scene.start({ peerCount: 3 })
+    const old = await scene.join(1, 'port', false)
+    const isInTable = ({ token }: { readonly token: bigint }): boolean => (token & 0x8000_0000n) > 0
+    expect(await old.app.lock('x', isInTable)).toBe(false)
+    const held = await scene.take(old, 'x')
+    scene.machine(3).crash()
+    await scene.reboot(2)
+    const wish = scene.wish(await scene.join(2), 'x')
+    expect(await scene.overlaps(held, wish, 3_000)).toBe(false)
 
-    await scene.clock.sleep(59 * 60_000)
-    expect(await isInTable()).toBe(false)
-    await scene.clock.sleep(2 * 60_000)
-    expect(await isInTable()).toBe(true)
+    await held.release()
+    await scene.clock.sleep(100)
+    expect(isInTable(wish.held!)).toBe(true)
   })
 })

@@ -37,7 +37,7 @@ export class Scene extends World {
     return this.ids.filter((id) => id !== this.leader)
   }
 
-  /** Joins on this machine. A process of 0.11.0 knows no table. */
+  /** Joins on this machine. Without `knowsTable`, its locks are znodes. */
   async join(machine: number, kind: ProcessKind = 'port', knowsTable = true): Promise<Member> {
     const process = new Process(this, machine, kind)
     const entropy = entropyOf(new Random((this.#memberCount += 1), 'workload'))

@@ -75,7 +75,7 @@ export class Worker {
         return lock.run((held) => this.#own(name, held, false, Promise.resolve(session)), call)
       }
       case 'holder':
-        // A process of 0.11.0 sees only the logged locks.
+        // A process without the table sees only the logged locks.
         if ((await app.session()).locks === undefined) return undefined
         return referee.checkHolder(name, () => app.holder(name, { timeoutMs: 20_000 }))
       case 'force':

@@ -20,12 +20,7 @@ export interface Shape {
   /** The longest delay of each step in the delivery of a message, and of a request to the bucket. */
   readonly latencyMs: number
   readonly limits?: Partial<Limits>
-  /** True for the default of `timing.lockSwitchMs`. */
-  readonly switchesLate?: boolean
 }
-
-/** An existing service switches to the table after this time. */
-export const lockSwitchMs = 5_000
 
 export class World {
   readonly seed: number
@@ -56,7 +51,6 @@ export class World {
       peers,
       bucket,
       limits,
-      timing: shape.switchesLate === true ? {} : { lockSwitchMs },
     }).peers
     for (const id of this.ids) this.replaceDisk(id)
     // Time passes only while something is awaited, and sessions over the wire do not say so.

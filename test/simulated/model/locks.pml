@@ -40,7 +40,7 @@
 #ifndef WRITES          /* Session 1 writes under its lock. */
 #define WRITES 0
 #endif
-#ifndef HAS_OLD_CLIENT  /* The service has not switched yet, and a client of 0.11.0 takes the lock once, as a znode. */
+#ifndef HAS_OLD_CLIENT  /* The service has not switched yet, and a client takes the lock once, as a znode. */
 #define HAS_OLD_CLIENT 0
 #endif
 #ifndef WITHOUT         /* The rule that is left out. */

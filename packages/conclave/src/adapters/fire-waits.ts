@@ -1,11 +1,7 @@
 /**
  * Limits how long a fire waits for the decision who runs it. The limit does not run out while the shared storage is in trouble, so a
  * task whose time falls into an outage runs late. Only one fire of a task waits that long, or all would run at once afterwards.
- *
- * Such a wait ends once the replica shows another process's claim. That claim can expire before the outage ends, and a process of
- * 0.11.0 leaves no other record of its run.
  */
-import { randomUUID } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
 import { startTimer, systemClock } from '@conclave/recipes'
 import type { FireHost } from './fire-host.ts'
@@ -13,17 +9,12 @@ import type { FireHost } from './fire-host.ts'
 /** A fire that is later than this is skipped. */
 export const maxLateMs = 86_400_000
 const pollMs = 250
-const superseded = new Error(
-  'an earlier fire of the task still waits, or another process has claimed this one',
-)
+const superseded = new Error('an earlier fire of the task still waits')
 
 /** The wait of one fire. */
 export interface FireWait {
   /** The name of its task. */
   readonly task: string
-  /** The znode of its claim, and the random id with which this process's claim begins. */
-  readonly claimPath: string
-  readonly claimId: string
   /** Why a step has outlasted its time limit. A paused process can see a reply before its timer fires. */
   delay: 'outage' | 'pause' | undefined
   /** Runs a step with a time limit of its own, and repeats it if its session ends. Returns `undefined` if the app is closed. */
@@ -42,17 +33,11 @@ export class FireWaits {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Calls `decide` with the wait of a new fire. Returns `undefined` instead if an earlier fire of the task, or another process, stands in for it. */
-  async during<T>(
-    task: string,
-    claimPath: string,
-    decide: (wait: FireWait) => Promise<T>,
-  ): Promise<T | undefined> {
+  /** Calls `decide` with the wait of a new fire. Returns `undefined` instead if an earlier fire of the task stands in for it. */
+  async during<T>(task: string, decide: (wait: FireWait) => Promise<T>): Promise<T | undefined> {
     if (this.#late.has(task)) return undefined
     const wait: FireWait = {
       task,
-      claimPath,
-      claimId: randomUUID(),
       delay: undefined,
       step: (work) => this.#step(wait, work),
       timeoutError: () => this.#timeoutError(task),
@@ -71,14 +56,11 @@ export class FireWaits {
     const [beganMs, { signal }] = [systemClock.now(), limit]
     let endMs = beganMs + this.#timeoutMs
     let cause: FireWait['delay'] = 'pause'
-    let current: Session | undefined
     const look = (): void => {
       const nowMs = systemClock.now()
       const isExcused = host.waitsForStorage() && !host.isClosed() && nowMs - beganMs < maxLateMs
       if (isExcused) [endMs, cause] = [nowMs + this.#timeoutMs + pollMs, 'outage']
       if (nowMs >= endMs) return limit.abort(wait.timeoutError())
-      if (isExcused)
-        void isClaimedByRival(current, wait).then((is) => is && limit.abort(superseded))
       if (cause === 'outage' && nowMs - beganMs >= this.#timeoutMs) {
         if ((this.#late.get(wait.task) ?? wait) !== wait) return limit.abort(superseded)
         this.#late.set(wait.task, wait)
@@ -88,7 +70,7 @@ export class FireWaits {
     }
     let cancel = startTimer(systemClock, Math.min(pollMs, this.#timeoutMs), look)
     try {
-      return await this.#inSessions((session) => work((current = session), signal), signal)
+      return await this.#inSessions((session) => work(session, signal), signal)
     } finally {
       cancel()
       if (systemClock.now() - beganMs > this.#timeoutMs) wait.delay ??= cause
@@ -119,10 +101,4 @@ export class FireWaits {
     const message = `no answer within ${String(this.#timeoutMs)} ms on who runs ${task}: this process skips it`
     return new CoordinationError('TIMEOUT', message, { outcome: 'unknown' })
   }
-}
-
-/** Reads the replica, which needs neither a commit nor a lease. */
-async function isClaimedByRival(session: Session | undefined, wait: FireWait): Promise<boolean> {
-  const claim = await session?.unordered?.find(wait.claimPath, 'local')
-  return typeof claim === 'object' && !Buffer.from(claim.data).toString().startsWith(wait.claimId)
 }

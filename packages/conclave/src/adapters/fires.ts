@@ -11,6 +11,7 @@
  * Apache ZooKeeper disables TTLs by default. There the znode is persistent and stores its `keepMs`, and the processes
  * that run later fires delete it.
  */
+import { randomUUID } from 'node:crypto'
 import type { CoordinationError, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { encodeName, systemClock } from '@conclave/recipes'
@@ -42,7 +43,7 @@ const claimText = /^[0-9a-f-]{36} keepMs=(\d+)$/
  */
 export async function claimFire(host: FireHost, fire: Fire): Promise<boolean> {
   const { wait } = fire
-  const { claimPath: path, claimId: id } = wait
+  const [path, id] = [childPath(fire.parent, encodeName(fire.key, 'a fire')), randomUUID()]
   const owner = `${id} keepMs=${String(fire.keepMs)}`
   const claimant = await wait.step(async (session, signal) =>
     (await claimIn(session, signal, path, owner, fire)) ? session : undefined,
@@ -54,10 +55,6 @@ export async function claimFire(host: FireHost, fire: Fire): Promise<boolean> {
   if (fire.confirm === undefined) return true
   await fire.confirm(claimant)
   return !host.isClosed()
-}
-
-export function claimPathOf({ parent, key }: Pick<Fire, 'parent' | 'key'>): string {
-  return childPath(parent, encodeName(key, 'a fire'))
 }
 
 /** Tries to create the fire's znode, retrying until its owner is known. Returns true if this process owns it. */

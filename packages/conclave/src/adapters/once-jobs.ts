@@ -10,7 +10,7 @@ import { CoordinationError } from '@conclave/core'
 import { systemClock, type App, type Job, type JobOptions, type JobRun } from '@conclave/recipes'
 import { fireHostOf } from './fire-host.ts'
 import { FireWaits } from './fire-waits.ts'
-import { claimFire, claimPathOf } from './fires.ts'
+import { claimFire } from './fires.ts'
 import { timerStartMs } from './timer-start.ts'
 import { scheduledFire } from './scheduled-fire.ts'
 
@@ -195,9 +195,7 @@ export class OnceJobs {
     const host = fireHostOf(this.#app)
     const fire = { parent: `${this.#app.path}/fires`, key: `${name}:${plannedAt.toISOString()}` }
     this.#waits ??= new FireWaits(host, timeoutMs)
-    const claim = this.#waits.during(name, claimPathOf(fire), (wait) =>
-      claimFire(host, { ...fire, keepMs, wait }),
-    )
+    const claim = this.#waits.during(name, (wait) => claimFire(host, { ...fire, keepMs, wait }))
     return (await claim) === true
   }
 

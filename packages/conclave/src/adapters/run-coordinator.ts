@@ -9,7 +9,7 @@ import { flagOption, durationOption, refuseUnknownKeys, requireBag } from '@conc
 import { DurableFires } from './durable-fires.ts'
 import { fireHostOf } from './fire-host.ts'
 import { FireWaits, type FireWait } from './fire-waits.ts'
-import { claimFire, claimPathOf, type Fire } from './fires.ts'
+import { claimFire, type Fire } from './fires.ts'
 import { TaskLocks } from './task-locks.ts'
 import { checkHostVersion } from '../platform/host-versions.ts'
 
@@ -68,9 +68,7 @@ export function runCoordinator(
           await new Promise<void>((end) => running.set(key, end))
         }
         const runAlone = async (): Promise<void> =>
-          waits.during(key.replace(timeSuffix, ''), claimPathOf(fire), (wait) =>
-            locks.during(wait, () => run(wait)),
-          )
+          waits.during(key.replace(timeSuffix, ''), (wait) => locks.during(wait, () => run(wait)))
         host.duringGrace(`task ${key}`, runAlone).then(() => resolve(false), reject)
       })
     },

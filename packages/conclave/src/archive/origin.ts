@@ -27,7 +27,7 @@ export function routeOf({ label, place }: ArchiveLocation, env = process.env): s
 
 /**
  * Returns what else a proxy may choose the server by: the options, and Neon's endpoint in the password. It is empty without
- * them, so such a URL has the hashes that it has in 0.11.0.
+ * them, so such a URL keeps the hash that a stored head has.
  */
 function selectorsOf(place: ArchivePlace, env: NodeJS.ProcessEnv): readonly string[] {
   if (place.type !== 'postgres') return []

@@ -28,7 +28,7 @@ const platformVariables = {
   CF_INSTANCE_GUID: 'Cloud Foundry',
 }
 
-/** A hidden name, so that it may precede the directory's other files, and 0.11.0 ignores it. */
+/** A hidden name, so that it may precede the directory's other files. */
 const markName = '.development'
 const markText = 'A process without ENSEMBLE has made this directory, so production refuses it.\n'
 

@@ -86,8 +86,6 @@ export interface EnsembleDiscovery {
    * `ensemble`, the vote of a killed replica moves after at most 2 s. Default: 15,000.
    */
   readonly replaceAfterMs?: number | undefined
-  /** Changes nothing: writes always stop while the replicas cannot use the shared storage in `discover`. Default: `'stop'`. */
-  readonly bucketOutage?: 'stop' | undefined
 }
 
 /** Where the addresses of the replicas come from. */
@@ -106,15 +104,7 @@ export interface Discovery extends PolicyOptions {
 type PolicyOptions = Omit<FormationOptions, keyof StoredIdentity>
 
 const textKeys = ['name', 'zone', 'address']
-const settingKeys = [
-  ...textKeys,
-  'voters',
-  'bootstrap',
-  'volumes',
-  'shrink',
-  'replaceAfterMs',
-  'bucketOutage',
-]
+const settingKeys = [...textKeys, 'voters', 'bootstrap', 'volumes', 'shrink', 'replaceAfterMs']
 /** What the URL of a registry can have beside the settings of its place. */
 export const registryKeys = [...settingKeys, 'port']
 const defaultReplaceAfterMs = 15_000
@@ -148,7 +138,6 @@ export function discoveryOption(value: unknown): Discovery {
           ...(port !== undefined && { port: portOption(port, 'ensemble.port') }),
         }
   const voters = votersOption(bag)
-  checkBucketOutage(bag)
   return {
     source,
     isListFixed: source.type === 'list',
@@ -161,13 +150,6 @@ export function discoveryOption(value: unknown): Discovery {
     replaceAfterMs: replaceAfterOption(bag),
     maxId: maxPeerId,
   }
-}
-
-function checkBucketOutage({ bucketOutage }: Bag): void {
-  if (bucketOutage === undefined || bucketOutage === 'stop') return
-  const hint =
-    'leave it out: a write always waits for the shared storage, because it could otherwise be lost. To write without that storage, use DNS or listed members, with volumes'
-  throw badOption('ensemble.bucketOutage', bucketOutage, hint)
 }
 
 /** Checks the option `backup`, which a registry implies. Throws `BAD_OPTION` if it names another place. */

@@ -4,6 +4,7 @@
  */
 import { CoordinationError, type Call } from '@conclave/core'
 import { differs } from '@conclave/core/internal'
+import { protocolVersions } from '@conclave/net'
 import { machineClock } from '@conclave/runtime'
 import { HostRequests } from '../admin/http/host-requests.ts'
 import type { PeerOptions } from '../options/options.ts'
@@ -39,7 +40,7 @@ export async function checkSameService(options: PeerOptions, begunMs: number): P
     host.json({ what: `share ${dir}`, path, isUrgent: true }, within(maxWaitMs))
   const running = (await ask(settingsPath).catch(refuseIfTooOld)) as ServiceSettings | undefined
   if (running === undefined) return
-  if (running.protocolVersion === undefined) throw tooOldHost(dir)
+  if ((running.protocolVersion ?? 0) < protocolVersions.min) throw tooOldHost(dir)
   const own = settingsOf(options)
   let difference = differenceBetween(own, running)
   const hasOtherUrl = differs(own.bucket, running.bucket) || differs(own.route, running.route)

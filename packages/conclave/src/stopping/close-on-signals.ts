@@ -23,12 +23,12 @@ export interface CloseOnSignalsOptions {
   /**
    * Runs at the signal, while locks, sessions and limiters still work: `() => server.close()`. The app closes only when the
    * promise that it returns has settled, and the HTTP servers that it has closed are idle. If nobody else listens for the
-   * signal, the process then exits with 0. `'listener'` has no effect. Default: if nobody else listens, Conclave closes the
+   * signal, the process then exits with 0. Default: if nobody else listens, Conclave closes the
    * process's HTTP servers, and waits for their requests.
    */
   // With `unknown`, TypeScript would find a cycle in `() => io.close()` if `io` is made from the app.
   // oxlint-disable-next-line typescript/no-explicit-any
-  readonly drain?: (() => any) | 'listener' | undefined
+  readonly drain?: (() => any) | undefined
   /** The time limit of `drain` and of requests, in ms. Then `onError` is told, and the shutdown continues. Default: 10,000; without `drain`, at least `graceMs`. */
   readonly drainMs?: number | undefined
   /** As for `close()`. It counts from the signal, so it runs beside `drain`. Default: 20,000 after SIGTERM, but at most `timeoutMs` minus 8,000; 0 after Ctrl-C. */
@@ -43,7 +43,7 @@ export function closeOnSignalsOption(given: unknown): CloseOnSignalsOptions | bo
   if (!isRecord(given)) return flagOption(given, 'closeOnSignals')
   closeLimitsOf(given, 'closeOnSignals', ['drain', 'drainMs'])
   const { drain, drainMs } = given
-  if (drain !== undefined && drain !== 'listener' && typeof drain !== 'function') {
+  if (drain !== undefined && typeof drain !== 'function') {
     const advice = 'expected a function, such as () => server.close()'
     throw badOption('closeOnSignals.drain', drain, advice)
   }

@@ -48,15 +48,6 @@ test('a late process does not repeat a time whose claim has expired', async () =
   expect(await lateAnswer).toBe(false)
 })
 
-test('a late process does not repeat a time that a process of 0.11.0 has claimed, which records no latest fire', async () => {
-  const [old, late] = await sessions()
-  announceOutage(late)
-  const answer = runCoordinator(late, { timeoutMs: 300 }).shouldRun(at(1), 1)
-  await old.create(`/fires/${at(1)}`, 'a claim', { parents: true })
-
-  expect(await answer).toBe(false)
-})
-
 test('a session that has ended in an outage keeps no fire waiting', async () => {
   const [session] = await sessions()
   announceOutage(session)

@@ -41,23 +41,16 @@ test.each([
   ],
   [{ ensemble: 's3://bucket/shop?port=7001', listen: { port: 7002 } }, 'has the port 7002'],
   [{ ensemble: 's3://key:hunter2@bucket/shop' }, /^(?!.*hunter2).*must not hold credentials/],
-  [{ ensemble: 's3://bucket/shop?bucketOutage=halt' }, 'leave it out'],
+  [{ ensemble: 's3://bucket/shop?bucketOutage=stop' }, /bucketOutage.*only these exist/],
+  [
+    { ensemble: { discover: 's3://bucket/shop', bucketOutage: 'stop' } },
+    /no such option, leave it out/,
+  ],
+  [{ timing: { lockSwitchMs: 5_000 } }, /timing.lockSwitchMs.*no such option, leave it out/],
   [{ ensemble: 's3://bucket/shop?appendsPerSecond=0' }, 'must be a number, and at least 1'],
   [{ secret: undefined }, 'option secret is missing'],
 ])('refuses %j', (options, advice) => {
   expect(() => resolve(options)).toThrow(advice)
-})
-
-test('bucketOutage=stop changes nothing, and no setting lets writes continue without the storage', () => {
-  const ensemble = 's3://bucket/shop'
-  const [given, usual] = [`${ensemble}?bucketOutage=stop`, ensemble].map((url) =>
-    resolve({ ensemble: url }),
-  )
-
-  expect([given?.archive, given?.discovery]).toEqual([usual?.archive, usual?.discovery])
-  expect(() => resolve({ ensemble: `${ensemble}?bucketOutage=continue` })).toThrow(
-    'a write always waits for the shared storage',
-  )
 })
 
 test('a host with the name of a scheme is still an address', () => {

@@ -77,7 +77,7 @@ test('a process that is too old to tell its settings is refused', async () => {
   await file.open()
   onTestFinished(() => file.close())
 
-  await expect(share({ dir, ensemble: 'standalone' })).rejects.toThrow('upgrade it to 0.11.0 first')
+  await expect(share({ dir, ensemble: 'standalone' })).rejects.toThrow('upgrade it to 0.12.0 first')
 })
 
 test('a request for the settings that a mock of node:http refuses leaves no socket open', async () => {

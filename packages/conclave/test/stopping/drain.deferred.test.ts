@@ -46,7 +46,6 @@ test.each([
   ['a listener that exits', false, 143],
   ['a listener that raises the signal again', false, 'SIGTERM'],
   ['only a limit', false, 'SIGTERM'],
-  ["the word 'listener'", false, 'SIGTERM'],
 ])(
   '%s drains requests that take locks, and no run starts (remote: %s)',
   async (kind, isRemote, end) => {
@@ -95,8 +94,9 @@ test.each([
 
 test.each([
   [{ drain: true }, /closeOnSignals.drain is true.*expected a function/],
-  [{ drain: 'listener', drainMs: '5s' }, /closeOnSignals.drainMs/],
-  [{ drian: 'listener' }, /drian/],
+  [{ drain: 'listener' }, /closeOnSignals.drain is "listener".*expected a function/],
+  [{ drainMs: '5s' }, /closeOnSignals.drainMs/],
+  [{ drian: () => undefined }, /drian/],
 ])('join refuses closeOnSignals: %o', async (closeOnSignals, message) => {
   const joining = join('zk://127.0.0.1:1', '/shop', { closeOnSignals } as JoinOptions)
 

@@ -28,7 +28,6 @@ const ways: Record<string, () => CloseOnSignalsOptions> = {
     return {}
   },
   'only a limit': () => ({ graceMs: 60_000 }),
-  "the word 'listener'": () => ({ drain: 'listener' }),
   'a function that hangs': () => ({ drain: () => sleep(600_000), drainMs: 300 }),
   'a function that outlasts the deadline': () => ({
     drain: () => sleep(600_000),

@@ -17,23 +17,19 @@ import { WireClient, type Reply } from './wire-client.ts'
 import { create, exists, get, patience, served, set, word } from './wire-requests.ts'
 
 describe('the pings of earlier releases', () => {
-  test('the ping that a client of 0.11.0 sends after a save gets an empty answer', async () => {
-    const { client } = await WireClient.open((await served()).port)
-    const { error, body } = await client.ask(opcodes.ping, undefined, -111)
-
-    expect([error, body.remaining]).toEqual([0, 0])
-  })
-
-  test('a client of 0.10.0 is refused at a local read, and the peer reports the upgrade step', async () => {
+  test.each([
+    ['0.10.0', xids.pendingPing],
+    ['0.11.0', xids.spreadPing],
+  ])('a client of %s is refused, and the peer reports the upgrade step', async (_, xid) => {
     const reports: unknown[] = []
     const note = (message: unknown): void => void reports.push(message)
     subscribe('conclave:peer', note)
     onTestFinished(() => void unsubscribe('conclave:peer', note))
     const { client } = await WireClient.open((await served()).port)
-    void client.ask(opcodes.ping, (writer) => writer.string('/a'), xids.pendingPing)
+    void client.ask(opcodes.ping, (writer) => writer.string('/a'), xid)
     await client.closed
 
-    const reason: unknown = expect.stringContaining('before 0.11.0; upgrade it to 0.11.0 first')
+    const reason: unknown = expect.stringContaining('before 0.12.0; upgrade it to 0.12.0 first')
     const report = { type: 'client-refused', id: 1, address: '127.0.0.1', reason }
     await vi.waitFor(() => expect(reports).toContainEqual(report), patience)
   })

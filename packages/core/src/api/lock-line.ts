@@ -65,9 +65,15 @@ export const lockNotices = {
   answer: 6,
   /** Begins a generation: name all entries. */
   list: 7,
-  /** The ensemble has no table, so all locks are znodes. */
+  /** The session has no way to a table, so its locks are znodes. */
   off: 8,
 } as const
+
+export const offNotice: LockNotices = {
+  generation: lockGenerations.hello,
+  answered: 0,
+  notices: JSON.stringify([lockNotices.off]),
+}
 
 export const lockFlags = {
   shared: 1,

@@ -11,7 +11,7 @@ export interface StorageTrouble {
 
 const endings = { writes: '; writes wait', all: '; reads and writes wait' }
 
-/** Returns the form in which it travels: one sentence, because a peer of 0.11.0 takes only that, and shows it as it is. */
+/** Returns the form in which it travels: one sentence, whose ending says what waits. */
 export function formatTrouble(trouble: StorageTrouble, maxLength = Infinity): string {
   const ending = !trouble.isOutage ? '' : trouble.stopsReads ? endings.all : endings.writes
   return trouble.cause.slice(0, maxLength - ending.length) + ending

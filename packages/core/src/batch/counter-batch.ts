@@ -5,8 +5,7 @@
  *     8c1f03a96bd24e57 12
  *     5d0e77b1c4a9f302_41 7
  *
- * The leader has run change 7 of the second writer, which found the count 41; `n41` is -41. The result is part of the id,
- * because 0.11.0 keeps only lines of this form.
+ * The leader has run change 7 of the second writer, which found the count 41; `n41` is -41.
  */
 import { asciiText } from './ascii.ts'
 import { batchKinds, MalformedBatch, type FieldReader, type FieldWriter } from './fields.ts'

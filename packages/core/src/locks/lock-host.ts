@@ -7,6 +7,7 @@ import {
   lockGenerations,
   lockNotices,
   lockOps,
+  offNotice,
   type LockBatch,
   type LockNotices,
   type LockValue,
@@ -17,11 +18,10 @@ import type { LockAnswer, LockRequest } from '../step/lock-messages.ts'
 import type { Outbox } from '../step/outbox.ts'
 import type { Zxid } from '../zxid.ts'
 import { FlatList, opShapes } from './flat-lists.ts'
-import { offNotice } from './lock-leader.ts'
 import { look, maxAnswersLength, survey, type LockView } from './lock-rows.ts'
 
-/** Takes a request for the leader. `off`: the leader has no table. `null`: there is no leader. */
-export type Upstream = ((request: LockRequest) => void) | 'off' | null
+/** Takes a request for the leader. `null`: there is no leader. */
+export type Upstream = ((request: LockRequest) => void) | null
 
 export interface HostParts {
   readonly outbox: Outbox
@@ -56,8 +56,7 @@ export class LockHost {
     if (identities === undefined) return
     const { generation, number, ops } = batch
     if (generation === lockGenerations.local) return this.#answerLocally(session, identities, ops)
-    if (this.#upstream === 'off' || isReadOnlySession(session))
-      return this.#deliver(session, offNotice)
+    if (isReadOnlySession(session)) return this.#deliver(session, offNotice)
     if (this.#sessions.add(session).size > this.#pruneAt) this.#prune()
     this.#upstream?.({ type: 'lock-request', session, identities, generation, number, ops })
   }

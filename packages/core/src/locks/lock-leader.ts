@@ -16,7 +16,7 @@ import type { Txn } from '../state/txn.ts'
 import type { LockRequest } from '../step/lock-messages.ts'
 import { parentOf } from '../tree/path.ts'
 import type { Learner } from '../zab/learner.ts'
-import { makeZxid, maxLogCounter, zeroZxid, type Zxid } from '../zxid.ts'
+import { makeZxid, maxLogCounter, type Zxid } from '../zxid.ts'
 import { Arbiter } from './arbiter.ts'
 import { Doubt } from './doubt.ts'
 import { FlatList, opShapes } from './flat-lists.ts'
@@ -35,7 +35,7 @@ const maxTokenCount = 2 ** 30
 const roundLength = 20_000
 
 export class LockLeader implements Guards {
-  readonly lockSwitch: LockSwitch
+  readonly #lockSwitch: LockSwitch
   readonly #parts: RoundParts
   readonly #processor: RequestProcessor
   readonly #replica: Replica
@@ -70,7 +70,7 @@ export class LockLeader implements Guards {
     this.#processor = processor
     this.#replica = replica
     this.#table = table
-    this.lockSwitch = new LockSwitch(state, tree, table)
+    this.#lockSwitch = new LockSwitch(tree, table)
     this.#arbiter = new Arbiter({ table, tree, users, write })
     this.#doubt = new Doubt(replica, table.isInDoubt, write)
     this.#rounds = new LockRounds(parts, table)
@@ -82,7 +82,7 @@ export class LockLeader implements Guards {
       limits: options.limits,
       arbiter: this.#arbiter,
       doubt: this.#doubt,
-      lockSwitch: this.lockSwitch,
+      lockSwitch: this.#lockSwitch,
       nextToken: () => this.#nextToken(),
       ask: (user) => this.#unasked.add(user),
     })
@@ -104,9 +104,6 @@ export class LockLeader implements Guards {
 
   /** Call it after the step's pages are applied. */
   endStep(learners: Learners, mayServe: boolean, wallMs: number): void {
-    const { lockSwitch } = this
-    lockSwitch.observe(learners, this.#requests.length > 0)
-    if (!lockSwitch.hasTable) return this.#dismissUsers(learners)
     if (mayServe) this.#catchUp()
     this.#batches.wallMs = Math.floor(wallMs)
     if (this.#requests.length > 0) {
@@ -127,7 +124,7 @@ export class LockLeader implements Guards {
   /** The next four methods implement `Guards`. */
   onApplied(txns: readonly Txn[]): void {
     for (const txn of txns) {
-      if (txn.type === 'close-session' && this.lockSwitch.hasTable) this.#ended.push(txn.closed)
+      if (txn.type === 'close-session') this.#ended.push(txn.closed)
       if (this.#table.size === 0) continue
       if (txn.type === 'close-session') for (const path of txn.paths) this.#noteDeleted(path)
       else if (txn.type === 'delete') this.#noteDeleted(txn.path)
@@ -138,7 +135,7 @@ export class LockLeader implements Guards {
 
   isInTableFolder(path: string): boolean {
     for (let at = path.indexOf('/locks/'); at >= 0; at = path.indexOf('/locks/', at + 1))
-      if (this.lockSwitch.isOfTable(path.slice(0, at + '/locks'.length))) return true
+      if (this.#lockSwitch.isOfTable(path.slice(0, at + '/locks'.length))) return true
     return false
   }
 
@@ -153,7 +150,7 @@ export class LockLeader implements Guards {
       if (token === undefined) continue
       const entry = this.#table.get(token)
       if (entry === undefined) {
-        const mayBeClaimed = this.#table.isInDoubt && this.lockSwitch.hasBegun
+        const mayBeClaimed = this.#table.isInDoubt && this.#lockSwitch.hasBegun
         if (mayBeClaimed && this.#replica.tree.get(path) === undefined) return 'wait'
       } else if (entry.isGranted && !entry.hasRecord && entry.stage !== 'ending') {
         if (path === recordPath(entry.path, entry.flags, token)) (unlogged ??= new Set()).add(entry)
@@ -170,7 +167,7 @@ export class LockLeader implements Guards {
   }
 
   #noteDeleted(path: string): void {
-    const isFolder = path.endsWith('/locks') && this.lockSwitch.isOfTable(path)
+    const isFolder = path.endsWith('/locks') && this.#lockSwitch.isOfTable(path)
     if (isFolder || this.#table.queueAt(parentOf(path)) !== undefined) this.#deleted.push(path)
   }
 
@@ -246,37 +243,14 @@ export class LockLeader implements Guards {
     if (!this.#users.hasNotices) {
       if (this.#table.changes?.length === 0) return
       // An ensemble that takes no locks sends no table.
-      if (this.#parts.copies.table === null && !this.lockSwitch.hasBegun) return
+      if (this.#parts.copies.table === null && !this.#lockSwitch.hasBegun) return
     }
     const after = Math.max(this.#processor.readIndex, this.#replica.lastApplied) as Zxid
     this.#rounds.send(learners, this.#users.takeTold(), after)
-  }
-
-  /** Sends every session to the znodes. No quorum must confirm that: a switched folder would refuse them. */
-  #dismissUsers(learners: Learners): void {
-    if (this.#requests.length === 0 && this.#users.size === 0) return
-    for (const { from, request } of this.#takeRequests())
-      this.#users.of(request.session).host = from
-    this.#users.takeTold()
-    this.#unasked.clear()
-    for (const { session, host } of this.#users.all()) {
-      this.#users.delete(session)
-      this.#rounds.pass(
-        host,
-        { type: 'lock-answer', session, after: zeroZxid, ...offNotice },
-        learners,
-      )
-    }
   }
 
   #nextToken(): number {
     this.#tokenCount += 1
     return makeZxid(this.#processor.epoch, maxLogCounter + this.#tokenCount)
   }
-}
-
-export const offNotice = {
-  generation: lockGenerations.hello,
-  answered: 0,
-  notices: JSON.stringify([lockNotices.off]),
 }

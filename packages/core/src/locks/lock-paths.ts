@@ -1,5 +1,5 @@
 /**
- * The znodes that belong to the lock table. All are ordinary ones, which 0.11.0 can store:
+ * The znodes that belong to the lock table. All are ordinary ones:
  *
  *   /shop/locks                                    a *switched* folder: its data says so, and its ACL lets nobody create
  *   /shop/locks/NAME/lock-…TOKEN-0000000000        the *record* of a logged lock, named like a contender's znode
@@ -55,7 +55,7 @@ export function isSwitched(folder: Znode): boolean {
   return folder.borrowData()?.every((byte, at) => byte === switchedData[at]) === true
 }
 
-/** Returns true if the ACL keeps out new contenders, also under a leader of 0.11.0. */
+/** Returns true if the ACL keeps out new contenders. */
 export function isSealed(acl: Acl): boolean {
   return acl !== null && acl.every((entry) => (entry.permissions & permissions.create) === 0)
 }

@@ -56,9 +56,7 @@ export class LockRounds {
     const table = this.#table
     const changes = JSON.stringify(table.changes)
     table.changes = []
-    const enrolled = [...learners.values()].filter(
-      ({ peer, sync }) => sync !== null && state.speaksLatest(peer),
-    )
+    const enrolled = [...learners.values()].filter(({ sync }) => sync !== null)
     const seq = (table.seq += 1)
     const isFirst = copies.table !== table
     copies.table = table

@@ -17,7 +17,6 @@ import type { MirroredLocks } from '../zab/mirrored-locks.ts'
 import type { ZabState } from '../zab/state.ts'
 import { LockHost } from './lock-host.ts'
 import { LockLeader } from './lock-leader.ts'
-import { registryPath } from './lock-paths.ts'
 import type { Learners } from './lock-rounds.ts'
 import type { LockTable } from './lock-table.ts'
 import { TableCopies } from './table-copies.ts'
@@ -29,9 +28,6 @@ export interface LockParts {
   /** Returns false during a pause, and during an outage of the shared storage, in which no lock could be logged. */
   readonly mayServe: () => boolean
 }
-
-const tooOld =
-  'it runs 0.11.0, and the locks of this service have switched to the lock table, which that version lacks; upgrade it'
 
 export class Locks implements MirroredLocks {
   readonly #parts: LockParts
@@ -81,9 +77,7 @@ export class Locks implements MirroredLocks {
     const { state } = this.#parts
     this.#followed = leader
     this.#owesAck = true
-    this.#host.connect(
-      state.speaksLatest(leader) ? (request) => state.send(leader, request) : 'off',
-    )
+    this.#host.connect((request) => state.send(leader, request))
   }
 
   /** `learners` is `null` unless this peer is an established leader that does not hand over. */
@@ -113,12 +107,6 @@ export class Locks implements MirroredLocks {
 
   onSynchronization(): void {
     this.#copies.onSynchronization()
-  }
-
-  refusalOf(learner: PeerId): string | null {
-    const { state, replica } = this.#parts
-    if (state.speaksLatest(learner)) return null
-    return replica().tree.get(registryPath) === undefined ? null : tooOld
   }
 
   onLearnerMessage(learner: Learner, message: LockMessage, isDiscovery: boolean): string | null {

@@ -29,7 +29,7 @@ export class TableCopies {
 
   sendTo(peer: PeerId): void {
     const { table } = this
-    if (table === null || !this.#state.speaksLatest(peer)) return
+    if (table === null) return
     const { ensembleId, epoch, seq } = table
     const parts = table.toParts()
     for (const [at, part] of parts.entries()) {

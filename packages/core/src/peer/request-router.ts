@@ -33,12 +33,7 @@ import { unlimitedMemory } from '../budgets.ts'
 import { RequestProcessor } from '../leader/request-processor.ts'
 import type { ArchiveMarker } from '../state/archive-marker.ts'
 import type { Replica } from '../state/replica.ts'
-import {
-  batchStandIn,
-  type ForwardedRequest,
-  type SessionMove,
-  type SessionRequest,
-} from '../state/request.ts'
+import { type ForwardedRequest, type SessionMove, type SessionRequest } from '../state/request.ts'
 import { requestBytes } from '../state/txn-bytes.ts'
 import type { Txn } from '../state/txn.ts'
 
@@ -417,8 +412,7 @@ export class RequestRouter implements StateMachine {
       bytes += requestBytes((requests[index] as ForwardedRequest).request)
       if (bytes < this.#options.limits.maxPageBytes && index + 1 < requests.length) continue
       const part = requests.slice(from, index + 1)
-      const known = this.agreement?.speaksLatest(upstream.leader) ? part : part.map(withoutBatch)
-      this.#outbox.send(upstream.leader, { type: 'requests', requests: known })
+      this.#outbox.send(upstream.leader, { type: 'requests', requests: part })
       from = index + 1
       bytes = 0
     }
@@ -439,9 +433,4 @@ export class RequestRouter implements StateMachine {
       upstream.receiveSessionMoves(this.#hosting.id, requests)
     else this.#outbox.send(upstream.leader, { type: 'session-moves', requests })
   }
-}
-
-/** A leader of 0.11.0 must still get a request for each id (R2). */
-function withoutBatch(forwarded: ForwardedRequest): ForwardedRequest {
-  return forwarded.request.type === 'batch' ? { ...forwarded, request: batchStandIn } : forwarded
 }

@@ -65,9 +65,6 @@ export interface BatchRequest {
   readonly acl: readonly AclEntry[] | null
 }
 
-/** Takes the place of a batch for a server that knows none. Every server refuses it with `BAD_ARGUMENT` (T3). */
-export const batchStandIn: SetOperation = { type: 'set', path: '', data: null, version: anyVersion }
-
 /** A write to the tree, or a request to close the session. */
 export type TreeRequest =
   /** `parents` also creates missing ancestors, as persistent znodes without data. */

@@ -48,8 +48,6 @@ export type Event =
       readonly type: 'link-up'
       readonly peer: PeerId
       readonly directoryId?: DirectoryId | undefined
-      /** The version that the handshake has agreed on. Default: the latest. */
-      readonly protocolVersion?: number | undefined
     }
   /** A link is closed. No more answers will arrive on it. */
   | { readonly type: 'link-down'; readonly peer: PeerId; readonly reason: string }

@@ -17,7 +17,7 @@ import type { LockMessage } from './lock-messages.ts'
 import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 
-/** The version of the protocol that these messages make up. 0.11.0 speaks version 10. */
+/** The version of the protocol that these messages make up. */
 export const protocolVersion = 11
 
 /** The role that a peer reports to others. */
@@ -89,7 +89,7 @@ export type LivenessMessage =
       readonly round: number
       readonly proofs: SessionHeartbeats | null
       readonly progress: number
-      /** How late the learner's thread runs. Absent for 0, and towards a leader of 0.11.0. */
+      /** How late the learner's thread runs. Absent for 0. */
       readonly lateMs?: number
     }
   /** Host to leader: asks for a quorum round, for linearizable reads and `sync`. */
@@ -272,20 +272,10 @@ export function isSaveMessage(message: Message): message is SaveMessage {
   return saveTypes.has(message.type)
 }
 
-/** A learner of 0.11.0 delays each save of a web session until it has this answer. Both use the data lane. */
-type SpreadMessage =
-  /** Learner to leader: how far have the peers without read leases received the log? */
-  | { readonly type: 'spread-request' }
-  /** The answer. There are no such peers, so `upTo` is the highest zxid. */
-  | { readonly type: 'spread'; readonly upTo: Zxid }
-
-export type Message = LivenessMessage | DataMessage | SaveMessage | SpreadMessage | LockMessage
+export type Message = LivenessMessage | DataMessage | SaveMessage | LockMessage
 
 /** The messages that Zab handles. */
-export type ZabMessage = Exclude<
-  Message,
-  SaveMessage | SpreadMessage | { type: 'report' | 'exiting' }
->
+export type ZabMessage = Exclude<Message, SaveMessage | { type: 'report' | 'exiting' }>
 
 const livenessTypes: ReadonlySet<Message['type']> = new Set([
   'notification',

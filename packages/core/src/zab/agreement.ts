@@ -4,7 +4,6 @@
  * session heartbeats wait for one.
  */
 import type { Member } from '../ensemble/configuration.ts'
-import type { PeerId } from '../ids.ts'
 import type { Zxid } from '../zxid.ts'
 
 export interface Agreement {
@@ -14,8 +13,6 @@ export interface Agreement {
   nextRound(): number
   /** Asks for a round at once, or right after the running one, and returns its number. */
   requestRound(): number
-  /** Returns false for a peer of 0.11.0. */
-  speaksLatest(peer: PeerId): boolean
   /** Returns true if a quorum of these members, this peer included, is synced with it. */
   hasSyncedQuorum(members: readonly Member[]): boolean
 }

@@ -282,7 +282,7 @@ export class Following {
   #pong(round: number, proofs: Received<'pong'>['proofs'], progress: number): void {
     const pong = { type: 'pong', epoch: this.#epoch, round, proofs, progress } as const
     const { lateMs } = this.#state.starvation
-    this.#send(lateMs > 0 && this.#state.speaksLatest(this.leader) ? { ...pong, lateMs } : pong)
+    this.#send(lateMs > 0 ? { ...pong, lateMs } : pong)
   }
 
   /** Renews or returns the read lease, and tells the leader what its commits wait for. */

@@ -161,8 +161,7 @@ export class Leading {
       return
     }
     for (const learner of [...this.#learners.values()]) {
-      const reason =
-        dropReasonOf(learner, this.#state) ?? this.#state.locks?.refusalOf(learner.peer) ?? null
+      const reason = dropReasonOf(learner, this.#state)
       if (reason !== null) this.#drop(learner.peer, reason)
     }
     const established = this.#phase === 'broadcast'

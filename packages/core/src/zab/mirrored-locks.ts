@@ -12,8 +12,6 @@ export interface MirroredLocks {
   enroll(learner: PeerId): void
   /** Learner: the leader has begun to send its history. */
   onSynchronization(): void
-  /** Leader: returns why the learner cannot take part, or `null`. */
-  refusalOf(learner: PeerId): string | null
   /** These two return why the link must end, or `null`. */
   onLearnerMessage(learner: Learner, message: LockMessage, isDiscovery: boolean): string | null
   onLeaderMessage(leader: PeerId, message: LockMessage): string | null

@@ -35,7 +35,7 @@ import type { MirroredLocks } from './mirrored-locks.ts'
 import { History } from './history.ts'
 import { SilenceDeadline } from './silence-deadline.ts'
 import { StarvationMemory } from './starvation.ts'
-import { protocolVersion, type Message } from '../step/messages.ts'
+import type { Message } from '../step/messages.ts'
 import type { Page } from '../state/page.ts'
 import type { StateMachine } from './state-machine.ts'
 
@@ -110,7 +110,6 @@ export class ZabState {
   readonly #recoveredEnsembleId: EnsembleId
   readonly #links = new Set<PeerId>()
   /** The version of the protocol on the latest link to each peer. */
-  readonly #versions = new Map<PeerId, number>()
   /** The directories that linked peers have named in their handshakes. */
   readonly #directories = new Map<PeerId, DirectoryId | undefined>()
   /** The append of the last committed configuration. */
@@ -388,9 +387,8 @@ export class ZabState {
     )
   }
 
-  linkUp(peer: PeerId, directoryId?: DirectoryId, version = protocolVersion): void {
+  linkUp(peer: PeerId, directoryId?: DirectoryId): void {
     this.#links.add(peer)
-    this.#versions.set(peer, version)
     this.#directories.set(peer, directoryId)
     this.outbox.welcome(peer)
   }
@@ -409,11 +407,6 @@ export class ZabState {
 
   isLinked(peer: PeerId): boolean {
     return this.#links.has(peer)
-  }
-
-  /** Returns true if the latest link to the peer has the latest version of the protocol. 0.11.0 does not speak it. */
-  speaksLatest(peer: PeerId): boolean {
-    return this.#versions.get(peer) === protocolVersion
   }
 
   get links(): ReadonlySet<PeerId> {

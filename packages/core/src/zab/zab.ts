@@ -184,13 +184,9 @@ export class Zab implements Agreement {
     if (successor !== null) this.handOver(successor)
   }
 
-  speaksLatest(peer: PeerId): boolean {
-    return this.#state.speaksLatest(peer)
-  }
-
-  onLinkUp(peer: PeerId, directoryId?: DirectoryId, version?: number): void {
+  onLinkUp(peer: PeerId, directoryId?: DirectoryId): void {
     const state = this.#state
-    state.linkUp(peer, directoryId, version)
+    state.linkUp(peer, directoryId)
     this.#earlyFollowerInfos.delete(peer)
     if (state.id === 0 || state.isImpostor(peer)) state.disconnect(peer, impostorReason)
     else if (this.#phase instanceof Election) this.#phase.onLinkUp(peer)
@@ -207,9 +203,6 @@ export class Zab implements Agreement {
   onMessage(from: PeerId, message: Message): void {
     // Ignore messages from a link that this peer has already broken.
     if (!this.#state.isLinked(from) || message.type === 'report' || isSaveMessage(message)) return
-    if (message.type === 'spread') return
-    if (message.type === 'spread-request')
-      return this.#state.send(from, { type: 'spread', upTo: Number.MAX_SAFE_INTEGER as Zxid })
     if (message.type === 'exiting') return void this.#state.exitedMs.set(from, this.#state.nowMs)
     if (message.type === 'notification') this.#onNotification(from, message)
     else if (this.#phase instanceof Leading) this.#phase.onMessage(from, message)

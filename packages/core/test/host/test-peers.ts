@@ -31,11 +31,6 @@ import { password } from '../leader/requests.ts'
 class TestAgreement implements Agreement {
   readIndex = 0 as Zxid
   begun = 0
-  /** The peers of 0.11.0. */
-  readonly oldPeers = new Set<PeerId>()
-  speaksLatest(peer: PeerId): boolean {
-    return !this.oldPeers.has(peer)
-  }
   nextRound(): number {
     return this.begun + 1
   }

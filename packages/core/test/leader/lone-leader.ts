@@ -49,7 +49,6 @@ export class LoneLeader {
       readIndex: 0 as Zxid,
       nextRound: () => rounds.last + 1,
       requestRound: () => rounds.last + 1,
-      speaksLatest: () => true,
       hasSyncedQuorum: (members: readonly Member[]) => this.isSynced(members),
     }
     const all = { ...defaultLimits, ...limits }

@@ -18,7 +18,6 @@ import {
   type BatchRequest,
   type Command,
 } from '../../src/internal.ts'
-import { TestPeers } from '../host/test-peers.ts'
 import { LoneLeader, wordOf } from './lone-leader.ts'
 import { bytes, check, create, set, transaction } from './requests.ts'
 
@@ -154,7 +153,7 @@ describe('a batch of a table', () => {
 })
 
 describe('a batch of a counter', () => {
-  test('T1: counts once, and records what it has found in a line that 0.11.0 keeps', () => {
+  test('T1: counts once, and records what it has found in the line of its writer', () => {
     const { outcomes, textAt } = withTable()
 
     expect(outcomes(counter(1), counter(1), counter(2))).toEqual([
@@ -231,23 +230,4 @@ test('T2: a damaged batch is refused, or writes only to its own table or counter
     { seed: 1, numRuns: 600 },
   )
   expect([...seen]).toEqual(expect.arrayContaining(['transaction', 'BAD_ARGUMENT', 'BAD_VERSION']))
-})
-
-test('T3: a leader of 0.11.0 gets a request that it refuses, in the place of a batch that was sent to another', () => {
-  const peers = new TestPeers(3)
-  peers.elect(1)
-  const host = peers.peer(2)
-  const session = peers.session(2)
-  host.agreement.oldPeers.add(3)
-  host.request(session, 1, counter(1))
-  host.request(session, 2, create('/after'))
-  peers.step(host)
-  peers.lose()
-  peers.elect(3)
-  peers.settle()
-
-  expect(host.toldTo(session)).toMatchObject([
-    { type: 'refused', call: 1, refusal: { code: 'BAD_ARGUMENT', path: '' } },
-    { type: 'reply', call: 2 },
-  ])
 })

@@ -212,17 +212,3 @@ describe('a new leader', () => {
     expect([other.status.ready, holds(group, reader)]).toEqual([true, false])
   })
 })
-
-test('a learner of 0.11.0 that asks how far the log has spread need not wait', () => {
-  const answers: unknown[] = []
-  const { group, leader, reader } = withReader(3, {
-    witness: {
-      onSend: (_, to, message) => {
-        if (message.type === 'spread') answers.push([to, message.upTo])
-      },
-    },
-  })
-  group.step(leader, () => leader.zab.onMessage(reader.id, { type: 'spread-request' }))
-
-  expect(answers).toEqual([[reader.id, Number.MAX_SAFE_INTEGER]])
-})

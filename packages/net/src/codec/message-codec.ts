@@ -40,7 +40,7 @@ import { wire, wireTuple } from './token-reader.ts'
 export type TupleMessage = Exclude<Message, { type: 'proposal' | 'snap-chunk' }>
 
 interface Shape<M> {
-  /** The number of the type in a frame. Never reused. */
+  /** The number of the type in a frame. Never reused, so there are gaps. */
   readonly number: number
   readonly write: (message: M) => unknown[]
   readonly read: (tuple: Tuple) => M
@@ -277,7 +277,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     'save-request': {
       number: 34,
-      // The last field of this message and the next is unused, but a peer of 0.11.0 expects it.
+      // The last field of this message and the next is unused, but a peer of 0.12.0 expects it.
       write: (m) => [m.upTo, false],
       read: (tuple) => {
         const upTo = tuple.zxid('upTo')
@@ -298,12 +298,6 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     'relief-request': { number: 36, write: () => [], read: () => ({ type: 'relief-request' }) },
     'relief-offer': { number: 37, write: () => [], read: () => ({ type: 'relief-offer' }) },
     'save-refusal': { number: 38, write: () => [], read: () => ({ type: 'save-refusal' }) },
-    'spread-request': { number: 45, write: () => [], read: () => ({ type: 'spread-request' }) },
-    spread: {
-      number: 46,
-      write: (m) => [m.upTo],
-      read: (tuple) => ({ type: 'spread', upTo: tuple.zxid('upTo') }),
-    },
     'leader-ack': {
       number: 33,
       write: (m) => [m.upTo],

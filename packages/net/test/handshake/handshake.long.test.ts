@@ -299,9 +299,9 @@ describe('the handshake', () => {
     expect(agreeOnVersion({ min: 3, max: 4 }, { min: 1, max: 2 })).toBeNull()
   })
 
-  test.each(['dialler', 'acceptor'])('a %s of 0.10.0 is refused', (side) => {
+  test.each(['dialler', 'acceptor'])('a %s of 0.11.0 is refused', (side) => {
     const current = { versions: [protocolVersions.min, protocolVersions.max] } as const
-    const outcome = meet({ dialler: current, acceptor: current, [side]: { versions: [1, 9] } })
+    const outcome = meet({ dialler: current, acceptor: current, [side]: { versions: [9, 10] } })
 
     expect(endOf(outcome)).toEqual(['VERSION_MISMATCH by them', 'VERSION_MISMATCH by us'])
   })
@@ -313,7 +313,7 @@ describe('the handshake', () => {
     )
 
     expect(words[0]).toMatch(
-      /before 0.11.0, which speaks version 1 of the protocol, we speak versions 2 to 3; upgrade it to 0.11.0 first/,
+      /before 0.12.0, which speaks version 1 of the protocol, we speak versions 2 to 3; upgrade it to 0.12.0 first/,
     )
     expect(words[1]).toMatch(/speaks versions 2 to 3 of the protocol, we speak version 1; upgrade/)
   })

@@ -186,8 +186,6 @@ const samples: { readonly [T in Message['type']]: Extract<Message, { type: T }> 
   'save-refusal': { type: 'save-refusal' },
   'relief-request': { type: 'relief-request' },
   'relief-offer': { type: 'relief-offer' },
-  'spread-request': { type: 'spread-request' },
-  spread: { type: 'spread', upTo: makeZxid(4, 2) },
   'leader-ack': { type: 'leader-ack', upTo: makeZxid(4, 2) },
   commit: { type: 'commit', upTo: makeZxid(4, 1), digest: '0123456789abcdef' },
   requests: { type: 'requests', requests: sampleRequests.map(forwarded) },

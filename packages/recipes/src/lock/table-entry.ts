@@ -221,14 +221,6 @@ export class TableEntry implements QueueEntry, ClientEntry, Owned {
     this.onLeft()
   }
 
-  /** Only replicas of 0.11.0 that have taken over can say this to a holder. They still know its record. */
-  onOff(): void {
-    if (this.#token === 0) return this.onRefused('znodes')
-    if (this.#phase !== 'leaving') return
-    this.queue.session.delete(this.proof.path).catch(() => undefined)
-    this.onLost('missing')
-  }
-
   onLapsed(): void {
     const { path } = this.queue
     const message = `the ownership of ${path} is no longer certain: the ensemble has not confirmed it within the session's timeout`

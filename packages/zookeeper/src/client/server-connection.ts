@@ -343,6 +343,9 @@ export class ServerConnection implements WireListener {
         this.#listener.onLockNotices(readLockNotices(reader))
         return
       case xids.lockProbe:
+        if (reader.remaining === 0) this.#refuseOldPeer()
+        else this.#onInquiryAnswer(header, reader)
+        return
       case xids.readPing:
       case xids.syncPing:
         this.#onInquiryAnswer(header, reader)
@@ -379,11 +382,16 @@ export class ServerConnection implements WireListener {
 
   /** Handles the answer of a Conclave peer to one of the pings that ZooKeeper does not know. */
   #onPeerPong(xid: number, body: JuteReader): void {
-    if (body.remaining === 0) return this.hangUp(`the server ${tooOld.fact}; ${tooOld.remedy}`)
+    if (body.remaining === 0) return this.#refuseOldPeer()
     this.#removePing(xid)
     if (xid === xids.leasePing)
       this.#listener.onPong(body.int(), body.remaining > 0 ? body.string() : null)
     else this.#listener.onSaveAnswer(readSaveProgress(body))
+  }
+
+  /** Only a Conclave peer repeats the xid of a ping, and only an old one then has nothing to say. */
+  #refuseOldPeer(): void {
+    this.hangUp(`the server ${tooOld.fact}; ${tooOld.remedy}`)
   }
 
   /** An answer without a record means that the server does not know the ping. It is then read like ZooKeeper. */

@@ -68,7 +68,8 @@ export function handleRequest(
     else if (xid === xids.savePing) answerSavePing(session, connection, readSaveRequest(reader))
     else if (xid === xids.readPing) session.readPings.onReadPing(connection, reader.string() ?? '')
     else if (xid === xids.syncPing) session.readPings.onSyncPing(connection, session.sessionId)
-    else if (xid === xids.pendingPing) connection.refuse(`it ${tooOld.fact}; ${tooOld.remedy}`)
+    else if (xid === xids.pendingPing || xid === xids.spreadPing)
+      connection.refuse(`it ${tooOld.fact}; ${tooOld.remedy}`)
     else answerPing(session, connection, xid)
     return
   }

@@ -25,7 +25,7 @@ export const xids = {
   dismissal: -100,
   /**
    * A ping that asks a Conclave peer how long the session is certain to live. The reply has that time in ms, as an int.
-   * While the shared storage is in trouble, a string follows, which a client of 0.11.0 ignores.
+   * While the shared storage is in trouble, a string follows.
    * ZooKeeper replies to this and to the other pings below as to any ping.
    */
   leasePing: -101,
@@ -33,9 +33,9 @@ export const xids = {
   savePing: -102,
   /** Sent without a request to clients on the peers' port: a buffer in which the peer names the current replicas. */
   announcement: -103,
-  /** Only a client of 0.10.0 sends it, and is refused: it would take an empty answer to mean that its local read is current. */
+  /** Only clients before 0.12.0 send these two, and are refused. */
   pendingPing: -110,
-  // -111 is taken: a client of 0.11.0 sends it after a save, and needs only the empty answer to an unknown ping.
+  spreadPing: -111,
   /**
    * A ping with a path, which is read at once, whatever requests of the session are open. The reply has the error of that
    * read, a bool that says whether it is current (C12), the applied zxid as a long, and then the record of `getData`.

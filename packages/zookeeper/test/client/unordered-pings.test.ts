@@ -41,14 +41,14 @@ test.each([
   expect([wire.take(), wire.isClosed]).toEqual([[], false])
 })
 
-test.each([xids.leasePing, xids.savePing])(
+test.each([xids.leasePing, xids.savePing, xids.lockProbe])(
   'a peer that answers the ping %i without a result is too old, and the client says so',
   (xid) => {
     const { client, wire } = upWorld()
     wire.reply(xid, 1)
 
     expect(wire.isClosed).toBe(true)
-    expect(client.trouble).toContain('before 0.11.0; upgrade it to 0.11.0 first')
+    expect(client.trouble).toContain('before 0.12.0; upgrade it to 0.12.0 first')
   },
 )
 

@@ -7,8 +7,10 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { deserialize, serialize } from 'node:v8'
 import { open, type OpenOptions, type ReplicaOptions } from 'conclave'
-import type { App } from 'conclave/recipes'
+import type { App, Clock } from 'conclave/recipes'
 import { isAtLeast, type Version } from '../../../support/releases.ts'
+import { lockSamples } from './locks.ts'
+import { queueSamples } from './queues.ts'
 import type { Context, Sample } from './sample.ts'
 import { sharedDataSamples } from './shared-data.ts'
 import { storeSamples } from './stores.ts'
@@ -41,6 +43,8 @@ const all: Record<string, Sample> = {
   ...znodeSamples,
   ...sharedDataSamples,
   ...workSamples,
+  ...lockSamples,
+  ...queueSamples,
   ...storeSamples,
 }
 const samples = Object.entries(all).filter(([, { since }]) => isAtLeast(version, since))
@@ -56,6 +60,8 @@ await (task.role === 'write' ? write() : check())
 await session.close()
 if (task.isKilled === true) process.kill(process.pid, 'SIGKILL')
 await peer.close()
+// The apps of `joinUntilEnd` would keep the writer alive.
+if (task.role === 'write') process.exit()
 
 async function write(): Promise<void> {
   const facts = await forEachSample((one, context) => one.write(context))
@@ -84,13 +90,19 @@ async function forEachSample(
   setTimeout(() => assert.fail(`no end of ${[...pending].join(', ')}`), 120_000).unref()
   const results = samples.map(async ([name, one]) => {
     const apps: App[] = []
-    const join: Context['join'] = async (clock) => {
+    const joinAt = async (path: string, clock?: Clock, isClosed = true): Promise<App> => {
       const recipes = await import('conclave/recipes')
-      const app = await recipes.join(peer, '/shop', { clock })
-      apps.push(app)
+      const app = await recipes.join(peer, path, { clock })
+      if (isClosed) apps.push(app)
       return app
     }
-    const result = await act(one, { version, session, join }, name).catch((cause: unknown) => {
+    const context: Context = {
+      version,
+      session,
+      join: (clock) => joinAt('/shop', clock),
+      joinUntilEnd: (path) => joinAt(path, undefined, task.role === 'check'),
+    }
+    const result = await act(one, context, name).catch((cause: unknown) => {
       throw new Error(`the sample "${name}" has failed`, { cause })
     })
     for (const app of apps) await app.close()

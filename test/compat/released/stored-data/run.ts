@@ -2,7 +2,7 @@
  * `npm run test:stored-data -- [--short] [VERSION…]`: checks that the stored data of every release opens whole.
  *
  * The real code of a release writes all samples that it knows into each storage that it has. Today's code then compares
- * the tree, and uses each sample. `--short` takes a choice of ten, among them the tails that the last release
+ * the tree, and uses each sample. `--short` takes a choice of eleven, among them the tails that the last release
  * leaves after a kill. Needs Debian's PostgreSQL. It continues after a failure, so that one run shows all that is broken.
  */
 import assert from 'node:assert/strict'
@@ -131,6 +131,7 @@ const short: Partial<Record<Version, readonly string[]>> = {
   '0.2.0': ['a directory'],
   '0.5.0': ['a directory'],
   '0.10.0': ['a bucket as the ensemble', 'PostgreSQL as the backup'],
+  '0.11.0': ['a directory after a kill'],
   [lastRelease]: [
     'a directory after a kill',
     'a backup file',

@@ -10,6 +10,8 @@ export interface Context {
   readonly session: Session
   /** Joins `/shop`. The apps are closed when the sample is done. */
   readonly join: (clock?: Clock) => Promise<App>
+  /** Joins this path. The writer never closes that app, so what it holds is in the stored data. */
+  readonly joinUntilEnd: (path: string) => Promise<App>
 }
 
 /** `Facts` is what only the writer can know, such as a token. It is passed on by structured clone. */

@@ -105,7 +105,7 @@ export const lockTableMutants: readonly Mutant[] = [
   ]),
   mutant(
     'X3117',
-    'L10: a leader of 0.11.0 would take znodes in a switched folder',
+    'L10: the ACL of a switched folder allows new znodes',
     'the znode of an older',
     [
       'core/src/locks/lock-paths.ts',
@@ -120,12 +120,7 @@ export const lockTableMutants: readonly Mutant[] = [
   ),
   mutant('X3119', 'L10: only the ACL keeps znodes out', 'a superuser gets no znode', [
     leader,
-    "if (this.lockSwitch.isOfTable(path.slice(0, at + '/locks'.length)))",
+    "if (this.#lockSwitch.isOfTable(path.slice(0, at + '/locks'.length)))",
     'if (false)',
-  ]),
-  mutant('X3118', 'L10: a folder that had znodes switches at once', 'only after an hour', [
-    'core/src/locks/lock-switch.ts',
-    'folder.createCount === 0 ||',
-    'true ||',
   ]),
 ]

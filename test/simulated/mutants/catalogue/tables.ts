@@ -116,12 +116,6 @@ export const tableMutants: readonly Mutant[] = [
     atLeader('T2: is refused if its session may not'),
   ),
   mutant(
-    'X2454',
-    'a leader of 0.11.0 gets a batch',
-    ['peer/request-router.ts', 'part.map(withoutBatch)', 'part'],
-    atLeader('a leader of 0.11.0'),
-  ),
-  mutant(
     'X390',
     'an evicting map grows beyond its size',
     [

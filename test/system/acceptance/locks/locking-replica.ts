@@ -13,7 +13,7 @@ interface Owned {
 }
 
 const report: (notice: Notice) => void = tell
-const { ENSEMBLE = '', SECRET, CLIENT, LOCK_SWITCH_MS } = process.env
+const { ENSEMBLE = '', SECRET, CLIENT } = process.env
 
 function reportError(type: 'failure' | 'warning', error: unknown): void {
   const { code, message } = error as NodeJS.ErrnoException
@@ -34,7 +34,6 @@ const app = await join(
   {
     ...{ dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET },
     ...(CLIENT !== undefined && { replica: false }),
-    ...(LOCK_SWITCH_MS !== undefined && { timing: { lockSwitchMs: Number(LOCK_SWITCH_MS) } }),
   },
   '/shop',
   { closeOnSignals: { graceMs: 0, drain: () => undefined } },

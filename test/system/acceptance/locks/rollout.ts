@@ -1,6 +1,6 @@
-/** A rollout from the last release, a rollback, and a second rollout with the switch to the lock table. An older client contends throughout. */
+/** A service of the last release, whose locks are still znodes, rolls to this version and back. A client of that release contends throughout. */
 import assert from 'node:assert/strict'
-import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import { nowMs, until } from '../../../support/processes/waiting.ts'
 import { lastRelease } from '../../../support/releases.ts'
 import { patienceMs, releasedReplica, type Fleet } from '../registry/fleet.ts'
 import type { StepsOf } from '../registry/program.ts'
@@ -20,38 +20,35 @@ async function rollWithKill(fleet: Fleet, program: string): Promise<void> {
 }
 
 export const rollout: StepsOf<unknown> = async (fleet, say) => {
-  const { history, program: current, variables } = fleet
+  const { history, program: current } = fleet
   const released = await releasedReplica(script)
-  const hasSwitched = (): boolean =>
-    history.of('lock').some(({ token }) => (token & 0x8000_0000n) > 0)
+  const isOfTable = ({ token }: { readonly token: bigint }): boolean => (token & 0x8000_0000n) > 0
+  const untilAllUseTable = (client: number): Promise<unknown> => {
+    const sinceMs = nowMs()
+    const hasLock = (id: number): boolean =>
+      history.of('lock', sinceMs).some((one) => one.id === id && isOfTable(one))
+    const haveLocks = (): boolean => [...fleet.ids, client].every(hasLock)
+    return until('all get locks from the table', haveLocks, patienceMs)
+  }
+  // 0.12.0 keeps the znodes for an hour in a folder that an earlier release has used.
+  fleet.program = await releasedReplica(script, '0.11.0')
+  await fleet.start()
+  await fleet.written()
+  await fleet.stop(fleet.ids)
   fleet.program = released
   await fleet.start(2)
   const client = fleet.startClient().id
-  await fleet.written([client])
-  await fleet.settled()
-
-  await rollWithKill(fleet, current)
-  await rollWithKill(fleet, released)
   await fleet.written([...fleet.ids, client])
-  assert(!hasSwitched())
-  say(`from ${lastRelease} and back`)
+  await fleet.settled()
+  assert(!history.of('lock').some(isOfTable))
 
-  fleet.variables = { ...variables, LOCK_SWITCH_MS: '5000' }
   await rollWithKill(fleet, current)
-  await until('the locks switch to the table', hasSwitched, patienceMs)
-  const isRefused = (): boolean =>
-    history.of('failure').some(({ id, code }) => id === client && code === 'NO_AUTH')
-  await until('the older client is refused', isRefused)
-  const [leader = 0] = await fleet.settled()
-  await fleet.kill([leader])
-  await fleet.start()
+  await untilAllUseTable(client)
+  say(`from ${lastRelease}: the locks have switched to the table, also those of its client`)
 
-  const sinceMs = nowMs()
-  Object.assign(fleet, { program: released, variables })
-  const late = await fleet.launch()
-  await sleep(10_000)
-  await fleet.written(fleet.ids.filter((id) => !late.includes(id)))
-  const old = history.of('lock', sinceMs).filter(({ id }) => id === client || late.includes(id))
-  assert.deepEqual(old, [], `a process of ${lastRelease} got a lock after the switch`)
-  say('after the switch, the older client and an older replica get no lock')
+  await rollWithKill(fleet, released)
+  await untilAllUseTable(client)
+  const refusals = history.of('failure').filter(({ code }) => code === 'NO_AUTH')
+  assert.deepEqual(refusals, [], 'the switch has made a lock fail')
+  say(`back to ${lastRelease}: the locks stay in the table`)
 }

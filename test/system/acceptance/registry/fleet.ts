@@ -15,6 +15,7 @@ import { Relay } from '../bucket/relay.ts'
 import { minio } from '../bucket/s3-servers.ts'
 import { cloud, isDatabase, Server, type Cloud } from '../bucket/server.ts'
 import { bucketName } from '../bucket/vendor.ts'
+import type { Version } from '../../../support/releases.ts'
 import { releasedProgram } from '../released-program.ts'
 import { exitCodes, type Crash } from './bug.ts'
 import { History, seconds } from './history.ts'
@@ -46,9 +47,9 @@ export function withBuiltPackage(entry: string): string {
   return outfile
 }
 
-/** Returns the path of a replica's program with the last release. */
-export async function releasedReplica(entry = script): Promise<string> {
-  return fileURLToPath(await releasedProgram(entry))
+/** Returns the path of a replica's program with a release, by default the last. */
+export async function releasedReplica(entry = script, release?: Version): Promise<string> {
+  return fileURLToPath(await releasedProgram(entry, release))
 }
 
 const currentReplica = withBuiltPackage(script)

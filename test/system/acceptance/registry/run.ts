@@ -86,12 +86,6 @@ function isolatedVoters(
     const current = fleet.program
     const setting = isDatabase(cloud) ? 'conclave.voters=1' : 'voters=1'
     if (replicaCount === 2) fleet.variables = { ENSEMBLE: `${fleet.variables.ENSEMBLE}&${setting}` }
-    if (released === 'others') {
-      // A service that this version has begun admits no older replica.
-      fleet.program = await releasedReplica()
-      await fleet.start()
-      await fleet.stop(fleet.ids)
-    }
     fleet.program = released === 'first' ? await releasedReplica() : current
     await fleet.start()
     fleet.program = released === 'others' ? await releasedReplica() : current

@@ -51,8 +51,6 @@ const mark = encode({ type: 'mark' }, false)
 export interface Address {
   readonly server: string
   readonly key?: string | undefined
-  /** True if it joins the parts of a direct reply, which 0.11.0 does not. */
-  readonly joinsParts?: boolean
 }
 
 /** Hears why a message was not sent. */

@@ -53,10 +53,9 @@ export class Replies {
     const bytes = link.encode(reply, to, onFailed)
     if (bytes === undefined) return
     const lane = this.#laneTo(to.server)
-    const size = to.joinsParts === true ? partBytes : bytes.length
-    const count = Math.ceil(bytes.length / size)
+    const count = Math.ceil(bytes.length / partBytes)
     for (let index = 0; index < count; index += 1) {
-      const part = bytes.subarray(index * size, (index + 1) * size)
+      const part = bytes.subarray(index * partBytes, (index + 1) * partBytes)
       lane.waiting.push({ bytes: part, index, count, onFailed })
     }
     this.#waitingBytes += bytes.length

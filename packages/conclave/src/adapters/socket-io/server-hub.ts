@@ -70,8 +70,6 @@ interface Request {
 interface RequestFields {
   /** The requester's public key, with which replies are encrypted. */
   readonly key?: string
-  /** See `Address.joinsParts`. */
-  readonly joinsParts?: boolean
   readonly data?: {
     readonly requestId?: string
     readonly opts?: { readonly flags?: { readonly timeout?: number } }
@@ -152,6 +150,7 @@ export class ServerHub implements LinkListener {
         const request = this.#requests.get(requestId)
         if (request !== undefined) this.#fail(request, request.missing, error)
       })
+    // Without `joinsParts`, a server of 0.12.0 would not split a large reply.
     return link.send(
       { ...message, key: link.seal.publicKey, joinsParts: true },
       undefined,
@@ -161,8 +160,8 @@ export class ServerHub implements LinkListener {
 
   /** Sends a reply, which is never plain text. `uid` holds the requesting server and its public key, as packed by `onMessage`. */
   answer(uid: string, response: ClusterResponse): void {
-    const [server = '', key = '', joinsParts] = uid.split(' ')
-    const to = { server, key, joinsParts: joinsParts === 'true' }
+    const [server = '', key = ''] = uid.split(' ')
+    const to = { server, key }
     this.#replies.send(response, to, (error) => this.#refuse(response.data.requestId, to, error))
   }
 
@@ -177,9 +176,9 @@ export class ServerHub implements LinkListener {
     }
     const message = given as ClusterMessage
     const receiver = this.receivers.get(message.nsp)
-    const { data, key = '', joinsParts = false } = message as RequestFields
+    const { data, key = '' } = message as RequestFields
     // The base class sends its reply to `uid`, so pack the sender and its public key into that field.
-    const uid = `${from} ${key} ${String(joinsParts)}`
+    const uid = `${from} ${key}`
     const requestId = data?.requestId
     try {
       if (receiver?.handles(message) === true) receiver.receive({ ...message, uid })

@@ -134,9 +134,9 @@ export class Driver implements SessionHost {
 
   /** Turns the transport's callbacks into events. The transport may call it before `start()`. */
   readonly transportListener: TransportListener = {
-    onLinkUp: (peer, { directoryId, protocolVersion }) => {
+    onLinkUp: (peer, { directoryId }) => {
       this.#listener.onLink(peer, true)
-      this.#enqueue({ type: 'link-up', peer, directoryId, protocolVersion })
+      this.#enqueue({ type: 'link-up', peer, directoryId })
     },
     onLinkDown: (peer, reason) => {
       this.#listener.onLink(peer, false)

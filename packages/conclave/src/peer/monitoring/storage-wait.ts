@@ -1,9 +1,7 @@
-/** Reads from a status whether writes wait for the shared storage. A status can come from a peer of 0.11.0, which lists no outages. */
-import type { BackupStatus, Status, StorageOutage } from '../api/peer.ts'
+/** Reads from a status whether writes wait for the shared storage. */
+import type { Status, StorageOutage } from '../api/peer.ts'
 
-interface WithBackup {
-  readonly backup?: Partial<BackupStatus> | undefined
-}
+type WithBackup = Pick<Status, 'backup'>
 
 /** Returns why writes wait, from the first request that fails or is slow. */
 export function storageFailureOf({ backup }: WithBackup): string | undefined {

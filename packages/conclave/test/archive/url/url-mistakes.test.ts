@@ -80,9 +80,9 @@ test.each([
   ],
   [`${db}?sslmdoe=require`, `${shown}?sslmode=require`],
   [`${db}?pgbouncer=true;sslmode=require`, `${shown}?pgbouncer=true&sslmode=require`],
-  [`${db}?bucketOutage=stop`, `${shown}?conclave.bucketOutage=stop`],
+  [`${db}?voters=3`, `${shown}?conclave.voters=3`],
   ['s3://b/a?region=eu?addressing=path', 's3://b/a?region=eu&addressing=path'],
-  ['s3://b/a?region=eu;bucketOutage=stop', 's3://b/a?region=eu&bucketOutage=stop'],
+  ['s3://b/a?region=eu;voters=3', 's3://b/a?region=eu&voters=3'],
   ['s3://b/a?keepDays=9 # a week is too short', 's3://b/a?keepDays=9'],
 ])('%s is refused for %s, which names the same data', (url, corrected) => {
   expect(refusalOf(url)?.urls).toEqual([corrected])

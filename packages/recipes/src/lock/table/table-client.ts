@@ -35,7 +35,6 @@ export interface ClientEntry {
   onLeft(): void
   onLost(loss: LockLoss): void
   onRefused(refusal: LockRefusal): void
-  onOff(): void
   onLapsed(): void
   /** The session's lease has lapsed, or the session has ended. */
   onUncertain(reason: unknown): void
@@ -209,8 +208,9 @@ export class TableClient {
     for (const wake of wakes) wake()
   }
 
+  /** No entry is granted: a session that has got a lock from the table keeps its way there. */
   #onOff(): void {
-    for (const entry of [...this.#entries.values()]) entry.onOff()
+    for (const entry of [...this.#entries.values()]) entry.onRefused('znodes')
     this.#questions.refuseAll('znodes')
   }
 

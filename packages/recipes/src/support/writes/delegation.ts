@@ -1,6 +1,6 @@
 /**
  * Sends batches for the leader to run (ADR 0090). A refusal costs a commit, so after one the writer reads first for a while:
- * its table may be full, or the leader may run 0.11.0.
+ * its table may be full.
  */
 import type { ReadResult, Session } from '@conclave/core'
 import { batchRefusals, FieldWriter } from '@conclave/core/internal'
