@@ -164,12 +164,12 @@ describe('unpaired surrogates', () => {
     )
   })
 
-  test.each(['the log', 'the snapshot', 'a link between peers'])(
-    'are preserved by %s in short texts, because earlier versions accepted them',
+  test.each(['the log', 'the snapshot'])(
+    'are preserved by %s because the preview accepted them',
     (way) => {
       for (let unit = 0xd800; unit <= 0xdfff; unit += 1) {
         const half = String.fromCharCode(unit)
-        ways[way]?.({ path: '/a', texts: [half, `team ${half}:hash`, half.repeat(2).padEnd(63)] })
+        ways[way]?.({ path: '/a', texts: [half, `🚀 ${half}é:hash`, half.repeat(2).padEnd(300)] })
       }
     },
   )

@@ -16,6 +16,7 @@ import {
 } from '@conclave/core/internal'
 import { MessagePackReader, Tuple, writeConfiguration, type TupleFormat } from '@conclave/runtime'
 import { Packr } from 'msgpackr/index-no-eval'
+import { hasLoneSurrogate, packWithSurrogates } from './lone-surrogates.ts'
 
 /** The bytes are not a tuple, or a field has the wrong type or range. */
 export class TupleError extends Error {
@@ -37,7 +38,9 @@ const reuseScratch = 1024
 
 /** Packs a tuple into a new buffer, with `before` and `after` uninitialized bytes around it. */
 export function packTuple(tuple: readonly unknown[], before = 0, after = 0): Uint8Array {
-  const packed = packr.pack(tuple, reuseScratch)
+  const packed = hasLoneSurrogate(tuple)
+    ? packWithSurrogates(packr, tuple)
+    : packr.pack(tuple, reuseScratch)
   const room = Buffer.allocUnsafeSlow(before + packed.length + after)
   room.set(packed, before)
   // Not a Buffer: its `slice` does not copy, which callers would not expect.
