@@ -92,12 +92,16 @@ function adviceOnConnection(error: unknown, { login }: PostgresTable): string {
     return 'the server has no free connection: raise its limit, or use a pooler. Each replica needs up to two'
   if (code === 'UNPROVEN')
     return 'the server has neither a trusted certificate nor a login by SCRAM, so it gets no password: name the file of its authority in sslrootcert, or accept any server with sslmode=no-verify'
+  if (code === 'MISNAMED')
+    return "the server has neither a certificate for this host nor a login by SCRAM, so it gets no password: use a host that the certificate has, or accept all of the authority's servers with sslmode=verify-ca&uselibpqcompat=true"
+  if (code === 'UNENCRYPTED')
+    return 'the server has neither TLS nor a login by SCRAM, so it gets no password: turn one of them on, or accept any server with sslmode=disable'
   if (isRefusedLogin(error))
     return "the login is refused: check the user, the password, sslmode and the server's pg_hba.conf"
   if (code === 'UNBOUND')
     return 'channel_binding=require needs a server with SCRAM over TLS, and a current pg: update it, or use sslmode=verify-full instead'
   if (/not support SSL/.test(message))
-    return 'the server has no TLS, which the URL demands: turn it on there, or use sslmode=prefer'
+    return 'the server has no TLS, which the URL demands: turn it on there, or use sslmode=disable'
   if (/CERT|SIGNATURE/.test(code))
     return "the server's certificate is not trusted: name the file of its authority in sslrootcert, and use a host that the certificate has"
   if ((error as Partial<NodeJS.ErrnoException>).syscall === 'open')

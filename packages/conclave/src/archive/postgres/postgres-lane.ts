@@ -5,12 +5,8 @@
 import { randomUUID } from 'node:crypto'
 import { messageOf } from '@conclave/core/internal'
 import { machineClock, type CancelTimer } from '@conclave/runtime'
-import {
-  isSocket,
-  type PostgresLogin,
-  type PostgresServer,
-  type PostgresTls,
-} from '../url/postgres-options.ts'
+import { isSocket, type PostgresLogin, type PostgresServer } from '../url/postgres-options.ts'
+import type { PostgresTls } from '../url/postgres-tls.ts'
 import {
   codeOf,
   isMissingTable,

@@ -1,15 +1,11 @@
 /** One connection to one server of PostgreSQL, with TLS as the URL asks. postgres-lane.ts decides when to open and end it. */
 import { readFileSync } from 'node:fs'
 import type { Duplex } from 'node:stream'
-import type { ConnectionOptions, TLSSocket } from 'node:tls'
+import { checkServerIdentity, TLSSocket, type ConnectionOptions } from 'node:tls'
 import { machineClock, ownHandle } from '@conclave/runtime'
 import type * as Sdk from 'pg'
-import {
-  isSocket,
-  type PostgresLogin,
-  type PostgresServer,
-  type PostgresTls,
-} from '../url/postgres-options.ts'
+import { isSocket, type PostgresLogin, type PostgresServer } from '../url/postgres-options.ts'
+import type { Assurance, PostgresTls } from '../url/postgres-tls.ts'
 import { savedText } from '../../options/saved-text.ts'
 import { applicationName, type Statement } from './postgres-statements.ts'
 
@@ -30,6 +26,12 @@ interface Canceller extends Sdk.Connection {
   cancel(processID: number | null, secretKey: number | null): void
 }
 
+/** Why a server may be an impostor. postgres-errors.ts has the advice for each code. */
+interface Doubt {
+  readonly code: 'UNENCRYPTED' | 'UNPROVEN' | 'MISNAMED'
+  readonly message: string
+}
+
 /** How long the server gets to take a cancellation, or a farewell. */
 const partingMs = 1_000
 /** A plan that was made for a small table would scan all of it. */
@@ -42,6 +44,8 @@ export class PostgresSession {
   readonly #driver: Driver
   readonly #client: Sdk.Client
   readonly #tls: PostgresTls | null
+  /** That of the URL, even if this connection has fallen back to no TLS. */
+  readonly #passwordNeeds: Assurance
   readonly #prefix: string
   /** True if `end` could not cancel its statement, so that a server process may still wait with it. */
   hasLeftStatement = false
@@ -58,7 +62,7 @@ export class PostgresSession {
 
   constructor(
     driver: Driver,
-    { database, user, password, options }: PostgresLogin,
+    { database, user, password, options, tls: wanted }: PostgresLogin,
     server: PostgresServer,
     tls: PostgresTls | null,
     laneId: string,
@@ -68,6 +72,8 @@ export class PostgresSession {
     this.#driver = driver
     this.server = server
     this.#tls = tls
+    this.#passwordNeeds =
+      wanted === null || isSocket(server.host) ? 'nothing' : wanted.passwordNeeds
     this.#client = new driver.Client({
       ...server,
       database,
@@ -109,7 +115,7 @@ export class PostgresSession {
       // `pg` never settles `connect()` after `end()`.
       this.#client.once('end', () => reject(new Error('the connection has ended')))
       if (this.#tls?.needsChannelBinding === true) this.#demandChannelBinding(reject)
-      else if (this.#tls?.verifies === 'host-or-password') this.#demandProof(reject)
+      else if (this.#passwordNeeds !== 'nothing') this.#demandProof(reject)
       this.#client.connect().then(resolve, reject)
     })
     await this.probe()
@@ -197,19 +203,19 @@ export class PostgresSession {
     })
   }
 
-  /** A server whose certificate fails the verification must prove that it knows the password, without getting it. */
+  /** A server that `pg` would refuse must prove that it knows the password, without getting it. */
   #demandProof(reject: (error: Error) => void): void {
-    const socket = (): Duplex & Partial<Pick<TLSSocket, 'authorized' | 'authorizationError'>> =>
-      this.#socket
+    const findDoubt = (): Doubt | undefined =>
+      doubtAbout(this.#socket, this.server.host, this.#passwordNeeds)
     this.#onLoginWithoutScram(() => {
-      if (socket().authorized === true) return
-      const why = `the certificate has failed with ${String(socket().authorizationError)}`
-      this.#refuse(reject, why, 'UNPROVEN')
+      const doubt = findDoubt()
+      if (doubt !== undefined) this.#refuse(reject, doubt.message, doubt.code)
     })
     // The binding keeps a server in the middle from relaying the proof.
-    this.#client.connection.once('authenticationSASL', () =>
-      Object.assign(this.#client, { enableChannelBinding: socket().authorized !== true }),
-    )
+    this.#client.connection.once('authenticationSASL', () => {
+      const enableChannelBinding = this.#socket instanceof TLSSocket && findDoubt() !== undefined
+      Object.assign(this.#client, { enableChannelBinding })
+    })
   }
 
   /** Calls back if the server asks for a plain or MD5 password, before `pg` answers, or if it ends the login without SCRAM's proof. */
@@ -227,6 +233,19 @@ export class PostgresSession {
     reject(Object.assign(new Error(message), { code }))
     this.#socket.destroy()
   }
+}
+
+/** Returns `undefined` if the connection shows all that is `needed`. */
+function doubtAbout(socket: Duplex, host: string, needed: Assurance): Doubt | undefined {
+  if (!(socket instanceof TLSSocket)) return { code: 'UNENCRYPTED', message: 'it has refused TLS' }
+  if (needed === 'encryption') return undefined
+  if (!socket.authorized) {
+    const message = `the certificate has failed with ${String(socket.authorizationError)}`
+    return { code: 'UNPROVEN', message }
+  }
+  if (needed === 'authority') return undefined
+  const mismatch = checkServerIdentity(host, socket.getPeerCertificate())
+  return mismatch && { code: 'MISNAMED', message: mismatch.message }
 }
 
 /** Resolves when the server has closed the socket, or else destroys it. */
@@ -254,7 +273,7 @@ function tlsOptionsOf(
     // Older versions of pg pass no host for an IP address, and Node then checks the certificate against `localhost`.
     host,
     passphrase,
-    rejectUnauthorized: verifies === 'host' || verifies === 'authority',
-    ...(verifies === 'authority' && { checkServerIdentity: () => undefined }),
+    rejectUnauthorized: verifies !== 'nothing',
+    ...(verifies !== 'host' && { checkServerIdentity: () => undefined }),
   }
 }

@@ -1,26 +1,17 @@
 /**
  * Checks a `postgres://` URL: how to connect, as libpq and Prisma understand it, and where the objects are. Settings of other
- * drivers are ignored. No message shows the password.
+ * drivers are ignored. postgres-tls.ts reads those of TLS. No message shows the password.
  */
 import { resolve } from 'node:path'
 import { env } from 'node:process'
 import type { AskPassword } from './database-password.ts'
+import { lookupIn, tlsOf, type PostgresTls } from './postgres-tls.ts'
 import type { PostgresUrl } from './postgres-url.ts'
 
 export interface PostgresServer {
   /** A name, an address, or the folder of a socket file. */
   readonly host: string
   readonly port: number
-}
-
-export interface PostgresTls {
-  readonly isRequired: boolean
-  /** What the server's certificate must prove. With `host-or-password`, the server may instead prove by SCRAM that it knows the password. */
-  readonly verifies: 'nothing' | 'host-or-password' | 'authority' | 'host'
-  readonly needsChannelBinding: boolean
-  /** Paths, under the names of Node's options. */
-  readonly files: Readonly<Record<'ca' | 'cert' | 'key' | 'pfx', string | undefined>>
-  readonly passphrase: string | undefined
 }
 
 export interface PostgresLogin {
@@ -51,15 +42,12 @@ export interface PostgresTable {
 }
 
 type Refuse = (advice: string) => never
-/** Returns a setting of the URL, or else libpq's variable for it. */
-type Lookup = (key: string, variable?: string) => string | undefined
 
 /** The settings of the place, which follow `conclave.`. */
 export const tableSettings = ['prefix', 'table', 'movedTo', 'passwordFile']
 
 /** Migration tools own the schema `public`, and Supabase publishes it. */
 const defaultTable = 'conclave.objects'
-const sslModes = ['disable', 'allow', 'prefer', 'require', 'no-verify', 'verify-ca', 'verify-full']
 
 export function postgresTableOf(url: PostgresUrl, refuse: Refuse): PostgresTable {
   const own = new Map(url.ownSettings)
@@ -102,15 +90,16 @@ export function isSocket(host: string): boolean {
   return host.startsWith('/')
 }
 
-/** Returns true if the login accepts any server over TCP, although the URL has not turned TLS off. */
+/** Returns true if a server in the middle could pass for the database, although the URL has not turned TLS off. */
 export function skipsVerification({ servers, tls }: PostgresLogin): boolean {
-  const usesTcp = servers.some(({ host }) => !isSocket(host))
-  return usesTcp && tls?.verifies === 'nothing' && !tls.needsChannelBinding
+  if (tls?.verifies !== 'nothing' || tls.needsChannelBinding) return false
+  // Without TLS, such a server can relay the proof of SCRAM.
+  const needsProof = tls.isRequired && ['authority', 'host'].includes(tls.passwordNeeds)
+  return !needsProof && servers.some(({ host }) => !isSocket(host))
 }
 
 function loginOf(url: PostgresUrl, refuse: Refuse): PostgresLogin {
-  const lookUp: Lookup = (key, variable = '') =>
-    url.settings.get(key) ?? (env[variable] || undefined)
+  const lookUp = lookupIn(url.settings)
   const user = lookUp('user') ?? (url.user || env['PGUSER'] || env['USER'] || 'postgres')
   const file = new Map(url.ownSettings).get('passwordFile')
   if (file === '' || file?.includes('\0'))
@@ -123,7 +112,7 @@ function loginOf(url: PostgresUrl, refuse: Refuse): PostgresLogin {
     password: lookUp('password') ?? (url.password || undefined),
     passwordFile: file && resolve(file),
     options: lookUp('options'),
-    tls: tlsOf(lookUp, refuse),
+    tls: tlsOf(url.settings, refuse),
   }
 }
 
@@ -137,41 +126,6 @@ function serversOf({ hosts, settings }: PostgresUrl, refuse: Refuse): readonly P
       refuse('the port must be a number from 1 to 65,535')
     return { host: host || 'localhost', port }
   })
-}
-
-function tlsOf(lookUp: Lookup, refuse: Refuse): PostgresTls | null {
-  const root = lookUp('sslrootcert', 'PGSSLROOTCERT')
-  const mode = sslModeOf(lookUp, root === 'system')
-  if (!sslModes.includes(mode)) refuse(`sslmode must be one of ${sslModes.join(', ')}`)
-  if (mode === 'disable') return null
-  const [key, accepts] = [lookUp('sslkey', 'PGSSLKEY'), lookUp('sslaccept')]
-  // Without a key, sslcert is Prisma's name for the authority.
-  const ca = root === 'system' ? undefined : (root ?? (key ? undefined : lookUp('sslcert')))
-  const cert = key && lookUp('sslcert', 'PGSSLCERT')
-  const needsChannelBinding = lookUp('channel_binding', 'PGCHANNELBINDING') === 'require'
-  // Anybody can get a certificate from a public authority, so that only counts together with the host.
-  const verifiesHost =
-    mode === 'verify-full' || accepts === 'strict' || (mode === 'verify-ca' && ca === undefined)
-  const acceptsAny = mode === 'no-verify' || accepts === 'accept_invalid_certs'
-  // The application's pg refuses an unknown server for `require`, unless it is told to imitate libpq.
-  const needsProof = mode === 'require' && lookUp('uselibpqcompat') !== 'true'
-  const lesser = ca !== undefined ? 'authority' : needsProof ? 'host-or-password' : 'nothing'
-  return {
-    isRequired: verifiesHost || needsChannelBinding || !['allow', 'prefer'].includes(mode),
-    verifies: verifiesHost ? 'host' : acceptsAny ? 'nothing' : lesser,
-    needsChannelBinding,
-    files: { ca, cert, key, pfx: lookUp('sslidentity') },
-    passphrase: lookUp('sslpassword'),
-  }
-}
-
-function sslModeOf(lookUp: Lookup, hasSystemRoot: boolean): string {
-  if (hasSystemRoot) return 'verify-full'
-  // `ssl` is a setting of pg, which verifies the certificate and its host.
-  const ssl = lookUp('ssl')
-    ?.replace(/^(true|1)$/, 'verify-full')
-    .replace(/^(false|0)$/, 'disable')
-  return lookUp('sslmode') ?? ssl ?? (env['PGSSLMODE'] || 'prefer')
 }
 
 /** Returns true if `HOST/DATABASE` or `HOST:PORT/DATABASE` names this database. */
