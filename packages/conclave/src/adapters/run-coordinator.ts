@@ -6,6 +6,7 @@ import type { Session } from '@conclave/core'
 import type { App } from '@conclave/recipes'
 import type { RunCoordinator } from 'node-cron'
 import { flagOption, durationOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { AbandonedFires } from './abandoned-fires.ts'
 import { DurableFires } from './durable-fires.ts'
 import { fireHostOf } from './fire-host.ts'
 import { FireWaits, type FireWait } from './fire-waits.ts'
@@ -56,26 +57,39 @@ export function runCoordinator(
   const claim = (fire: Fire): Promise<boolean> => durable?.claim(fire) ?? claimFire(host, fire)
   const locks = new TaskLocks(`${path}-running`)
   const waits = new FireWaits(host, timeoutMs)
+  const abandoned = new AbandonedFires()
   /** Ends the wait for each fire that runs here. */
   const running = new Map<string, () => void>()
   return {
     shouldRun(key, ttlMs) {
       const fire = { parent: path, key, keepMs: Math.max(ttlMs, minKeepMs) }
+      const task = key.replace(timeSuffix, '')
+      const ended: PromiseWithResolvers<void> = Promise.withResolvers()
+      let isAbandoned = false
+      const endWatch = abandoned.watch(task, Date.parse(key.slice(task.length + 1)), () => {
+        isAbandoned = true
+        ended.resolve()
+      })
       return new Promise((resolve, reject) => {
         const run = async (wait: FireWait): Promise<void> => {
-          if (!(await claim({ ...fire, wait }))) return
+          // Without a claim, another process can still run the fire.
+          if (isAbandoned || !(await claim({ ...fire, wait }))) return
+          running.set(key, ended.resolve)
           resolve(true)
-          await new Promise<void>((end) => running.set(key, end))
+          await ended.promise
+          running.delete(key)
         }
         const runAlone = async (): Promise<void> =>
-          waits.during(key.replace(timeSuffix, ''), (wait) => locks.during(wait, () => run(wait)))
-        host.duringGrace(`task ${key}`, runAlone).then(() => resolve(false), reject)
+          waits.during(task, (wait) => locks.during(wait, () => run(wait)))
+        host
+          .duringGrace(`task ${key}`, runAlone)
+          .finally(endWatch)
+          .then(() => resolve(false), reject)
       })
     },
     // The znode stays: a process that asks late must still find it.
     onComplete(key) {
       running.get(key)?.()
-      running.delete(key)
     },
   }
 }
