@@ -54,7 +54,12 @@ export type { HoldCall, HolderOptions, LockSide } from './lock/contend.ts'
 export type { TimeLimits } from './support/ownership/attempt.ts'
 export { orAborted } from './support/abort-signals.ts'
 export { Deadline } from './support/calls/deadline.ts'
-export { isWaitTimeout, type WaitTimeout } from './support/calls/wait-timeout.ts'
+export {
+  isWaitTimeout,
+  maxStartMs,
+  stillStarting,
+  type WaitTimeout,
+} from './support/calls/wait-timeout.ts'
 export { Semaphore } from './lock/semaphore.ts'
 export { housekeeping } from './support/calls/binding.ts'
 export type { Owner, OwnershipProof } from './support/ownership/owner.ts'

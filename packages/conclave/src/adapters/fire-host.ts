@@ -11,6 +11,8 @@ export interface FireHost {
   session(call: Call): Promise<Session>
   /** Returns true while commits wait for the shared storage. */
   waitsForStorage(): boolean
+  /** Returns true for an app that has not had a session yet. */
+  isStarting(): boolean
   /** Returns true for a closed app, which must not start a job. */
   isClosed(): boolean
   /** Calls `run`, and lets an app's shutdown wait for it. */
@@ -25,6 +27,7 @@ export function fireHostOf(source: App | Session): FireHost {
       renewsSessions: true,
       session: (call) => housekeeping(() => source.session(call)),
       waitsForStorage: () => source.storageTrouble !== undefined,
+      isStarting: () => source.isStarting,
       isClosed: () => source.health().state === 'closed',
       duringGrace: (name, run) => source.duringGrace(name, run),
       onError: (error, work) => source.reportError(error, work),
@@ -36,6 +39,7 @@ export function fireHostOf(source: App | Session): FireHost {
     session: () => Promise.resolve(source),
     // A session that has ended never hears of the trouble's end.
     waitsForStorage: () => source.storageTrouble !== undefined && !source.alive.aborted,
+    isStarting: () => false,
     isClosed: () => false,
     duringGrace: (_, run) => run(),
     onError: warnOfError,

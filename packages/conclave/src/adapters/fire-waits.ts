@@ -1,9 +1,10 @@
 /**
  * Limits how long a fire waits for the decision who runs it. The limit does not run out while the shared storage is in trouble, so a
  * task whose time falls into an outage runs late. Only one fire of a task waits that long, or all would run at once afterwards.
+ * The first 30 s of a wait for the app's first session count as such an outage.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { startTimer, systemClock } from '@conclave/recipes'
+import { maxStartMs, startTimer, stillStarting, systemClock } from '@conclave/recipes'
 import type { FireHost } from './fire-host.ts'
 
 /** A fire that is later than this is skipped. */
@@ -58,7 +59,8 @@ export class FireWaits {
     let cause: FireWait['delay'] = 'pause'
     const look = (): void => {
       const nowMs = systemClock.now()
-      const isExcused = host.waitsForStorage() && !host.isClosed() && nowMs - beganMs < maxLateMs
+      const excusedMs = host.waitsForStorage() ? maxLateMs : host.isStarting() ? maxStartMs : 0
+      const isExcused = nowMs - beganMs < excusedMs && !host.isClosed()
       if (isExcused) [endMs, cause] = [nowMs + this.#timeoutMs + pollMs, 'outage']
       if (nowMs >= endMs) return limit.abort(wait.timeoutError())
       if (cause === 'outage' && nowMs - beganMs >= this.#timeoutMs) {
@@ -98,7 +100,9 @@ export class FireWaits {
   }
 
   #timeoutError(task: string): CoordinationError {
-    const message = `no answer within ${String(this.#timeoutMs)} ms on who runs ${task}: this process skips it`
+    const message = this.#host.isStarting()
+      ? `${stillStarting}, so this process skips ${task}`
+      : `no answer within ${String(this.#timeoutMs)} ms on who runs ${task}: this process skips it`
     return new CoordinationError('TIMEOUT', message, { outcome: 'unknown' })
   }
 }

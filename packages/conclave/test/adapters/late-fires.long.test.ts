@@ -1,5 +1,5 @@
 /** A task of node-cron whose time falls into an outage of the shared storage. NestJS uses the same claims. */
-import type { Session } from 'conclave'
+import { join, type Session } from 'conclave'
 import { runCoordinator } from 'conclave/node-cron'
 import { expect, test } from 'vitest'
 import { fireHostOf } from '../../src/adapters/fire-host.ts'
@@ -29,6 +29,19 @@ test('of the times in an outage, the first one runs afterwards', async () => {
   end()
 
   expect(await answers[0]).toBe(true)
+})
+
+test("of the times before an app's first session, the first one runs afterwards", async () => {
+  const [session] = await sessions()
+  const opened = Promise.withResolvers<Session>()
+  await using app = await join(() => opened.promise, '/shop', { waitForSession: false })
+  const coordinator = runCoordinator(app, { timeoutMs: 300 })
+  const answers = [coordinator.shouldRun(at(1), 1), coordinator.shouldRun(at(2), 1)]
+  expect(await answers[1]).toBe(false)
+  opened.resolve(session)
+
+  expect(await answers[0]).toBe(true)
+  await coordinator.onComplete?.(at(1))
 })
 
 test('a late process does not repeat a time whose claim has expired', async () => {

@@ -339,6 +339,8 @@ export class AppLocks {
     take: (wait: Wait) => Promise<T>,
   ): Promise<T> {
     const { admission, clock, lockWaitEnd } = this.#reconnecting
+    const start = mode === 'try' ? this.#reconnecting.awaitStart(what, path, call) : undefined
+    if (start !== undefined) return start.then(() => this.#admit({ what, path }, call, mode, take))
     const tryMs = isInOutage(this.#reconnecting) ? 0 : briefTimeoutMs
     const timeoutMs = call.timeoutMs ?? (mode === 'try' ? tryMs : undefined)
     const deadline = new Deadline({ signal: call.signal, timeoutMs }, clock, what, lockWaitEnd)

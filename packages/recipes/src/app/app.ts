@@ -750,6 +750,11 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.#reconnecting.storageTrouble
   }
 
+  /** @internal */
+  get isStarting(): boolean {
+    return this.#reconnecting.isStarting
+  }
+
   /** @internal Passes an adapter's error, which no caller can receive, to `onError`. */
   reportError(error: unknown, work: string): void {
     this.#reconnecting.onError(error, work)

@@ -39,8 +39,8 @@ export interface AppOptions extends Call {
    */
   readonly onWait?: ((message: string) => void) | undefined
   /**
-   * Whether `join` waits for the first session. If not, it resolves at once, and the methods of the `App` wait; then
-   * `health()` says why no session can be opened. Default: true.
+   * Whether `join` waits for the first session. If not, it resolves at once, and the methods of the `App` wait:
+   * those with a default time limit for 30 s. Then `health()` says why no session can be opened. Default: true.
    */
   readonly waitForSession?: boolean | undefined
   /** The clock for all waits. Default: that of the machine. Tests pass that of their ensemble. */

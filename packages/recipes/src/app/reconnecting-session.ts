@@ -37,8 +37,10 @@ import { mustAwaitStorage, outageEnd } from '../support/calls/storage-outage.ts'
 import { Supervisor } from '../support/ownership/supervisor.ts'
 import {
   asWaitTimeout,
+  maxStartMs,
   noQuorum,
   silenceError,
+  stillStarting,
   type Wait,
   type WaitTimeout,
 } from '../support/calls/wait-timeout.ts'
@@ -163,6 +165,11 @@ export class ReconnectingSession {
     return this.#latestSession?.storageTrouble
   }
 
+  /** True until the first session, which `join` awaits unless `waitForSession` is false. */
+  get isStarting(): boolean {
+    return this.#latestSession === undefined
+  }
+
   get isClosing(): boolean {
     return this.closing.aborted
   }
@@ -222,6 +229,15 @@ export class ReconnectingSession {
     } finally {
       either.release()
     }
+  }
+
+  awaitStart(what: string, path: string, call: Call | undefined): Promise<unknown> | undefined {
+    if (!this.isStarting || call?.timeoutMs !== undefined) return undefined
+    const limits = { signal: call?.signal, timeoutMs: maxStartMs }
+    return this.during(what, limits, this.session).catch((error: unknown) => {
+      if (codeOf(error) !== 'TIMEOUT') throw error
+      throw this.silenceError({ what, path, timeoutMs: maxStartMs, clock: this.clock })
+    })
   }
 
   /**
@@ -432,6 +448,8 @@ export class ReconnectingSession {
     const [error, { storageTrouble }] = [this.#openingError, this]
     if (storageTrouble !== undefined)
       return `the service waits for its shared storage, and ${storageTrouble.cause}`
+    if (this.isStarting)
+      return error === undefined ? stillStarting : `${stillStarting} (${messageOf(error)})`
     if (error !== undefined) return `no session can be opened (${messageOf(error)})`
     return `${this.#currentSession === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
   }

@@ -10,6 +10,7 @@ import { routeName, Routes, type Route } from '@conclave/runtime'
 import { link, listen, type LinkedSignal } from '../support/abort-signals.ts'
 import { CallTimeouts, type PendingCall } from '../support/calls/call-timeouts.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
+import { stillStarting } from '../support/calls/wait-timeout.ts'
 import type { Waited } from '../support/calls/wait-timeout.ts'
 import { withNote } from '../support/clock.ts'
 import { unpackValue } from '../support/encoding/message-pack.ts'
@@ -30,7 +31,7 @@ const defaultTimeoutMs = 10_000
 export interface DirectRouterHost
   extends
     Pick<Sessions, 'clock' | 'closing' | 'drained' | 'interruptions'>,
-    Partial<Pick<Sessions, 'writing'>> {
+    Partial<Pick<Sessions, 'writing' | 'isStarting'>> {
   readonly onError: (error: unknown, work: string) => void
   lastMessages?: Promise<void> | undefined
 }
@@ -187,7 +188,8 @@ export class DirectRouter {
   }
 
   #timeoutError(ms: Waited): CoordinationError {
-    const why = this.#line.isOpen ? 'a replica is slow or cut off' : this.#line.trouble
+    const trouble = this.#line.isOpen ? 'a replica is slow or cut off' : this.#line.trouble
+    const why = this.#host.isStarting === true ? `${stillStarting} (${trouble})` : trouble
     const message = `${ms === 'early' ? 'an answer is unlikely now' : `no answer within ${ms} ms`}: ${why}; try again later`
     return new CoordinationError('TIMEOUT', withNote(this.#host.clock, message))
   }

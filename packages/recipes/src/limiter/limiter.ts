@@ -14,7 +14,7 @@ import {
 } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
-import { noQuorum } from '../support/calls/wait-timeout.ts'
+import { noQuorum, stillStarting } from '../support/calls/wait-timeout.ts'
 import type { TableSessions } from '../table/table-context.ts'
 import { checkKey } from '../table/layout.ts'
 import { capacityOf, type SizeLimits, type Tables } from '../table/table.ts'
@@ -227,7 +227,8 @@ export class Limiter {
         const { code, message } = signal.reason as CoordinationError
         const { outcome } = error as CoordinationError
         const trouble = this.#sessions.storageTrouble
-        const silence = trouble ? `the service ${trouble.cause}` : `perhaps ${noQuorum}`
+        const guess = this.#sessions.isStarting === true ? stillStarting : `perhaps ${noQuorum}`
+        const silence = trouble ? `the service ${trouble.cause}` : guess
         const why = code === 'TIMEOUT' ? `. Its last take got no answer: ${silence}` : ''
         throw new CoordinationError(code, message + why, { outcome, cause: signal.reason })
       })

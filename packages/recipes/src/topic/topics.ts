@@ -107,10 +107,13 @@ export class Topics {
   async #open(
     path: string,
     retention: Partial<Retention> | undefined,
-    { signal, timeoutMs = defaultTimeoutMs }: Call,
+    call: Call,
   ): Promise<OpenTopic> {
     const { sessions, clock } = this.#shared
+    const { signal, timeoutMs = defaultTimeoutMs } = call
     const what = `subscribe to ${path}`
+    const start = sessions.awaitStart?.(what, path, call)
+    if (start !== undefined) await start
     const open = async (session: Session, limits: AbortSignal): Promise<OpenTopic> => {
       const dependencies = { ...this.#shared, session }
       await retry(dependencies, () => session.sync({ signal: limits }))

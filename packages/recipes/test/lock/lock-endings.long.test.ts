@@ -67,9 +67,8 @@ describe.each<
     group.partition([1])
     const early = await errorOf(app)
     await group.advance(10_000)
-    const starting = await memberOf(group, { waitForSession: false })
 
-    for (const error of [early, await errorOf(app), await errorOf(starting.app)]) {
+    for (const error of [early, await errorOf(app)]) {
       expect(error).toMatchObject({ code: 'TIMEOUT', waitedFor: 'quorum', holder: undefined })
       expect(String(error)).toContain('no quorum')
     }

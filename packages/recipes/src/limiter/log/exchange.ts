@@ -187,17 +187,17 @@ export class Exchange {
   }
 
   /** Waits for a promise that includes `caughtUp`. */
-  async ready(
-    loaded: Promise<unknown>,
-    { signal, timeoutMs = limits.readyMs }: Call = {},
-  ): Promise<void> {
+  async ready(loaded: Promise<unknown>, call: Call = {}): Promise<void> {
+    const { signal, timeoutMs = limits.readyMs } = call
     const { clock } = this.#sessions
     const what = `ready of ${this.#location.name}`
+    const { path } = this.#location.topic()
+    const start = this.#sessions.awaitStart?.(what, path, call)
+    if (start !== undefined) await start
     await this.#sessions
       .during(what, { signal, timeoutMs }, (ending) => orAborted(loaded, ending))
       .catch((cause: unknown) => {
         if (codeOf(cause) !== 'TIMEOUT') throw cause
-        const path = this.#location.topic().path
         throw silenceError(
           { what, timeoutMs, path, clock },
           { outcome: 'not-applied', cause },

@@ -1,7 +1,7 @@
 /**
  * Times out calls that get no reply from the ensemble. All calls with the default timeout share one timer, so a call
  * costs little more than its promise. That timeout measures lack of progress, not time in the queue: every reply from a
- * quorum restarts it for all pending calls, unless the shared storage is slow.
+ * quorum restarts it for all pending calls, unless the shared storage is slow. So does the app's first session.
  */
 import { CoordinationError, type Call, type CoordinationErrorDetails } from '@conclave/core'
 import { messageOf, TransientSet } from '@conclave/core/internal'
@@ -10,7 +10,7 @@ import { after, link, listen, type Abortable, type LinkedSignal } from '../abort
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { chargeOutages, maxOutageMs, type StorageWitness } from './storage-outage.ts'
-import { explainSilence, gaveUp, type Waited } from './wait-timeout.ts'
+import { explainSilence, gaveUp, maxStartMs, type Waited } from './wait-timeout.ts'
 
 /** The timeout of a call without `timeoutMs`, the same as for `tryLock`. */
 const defaultLimitMs = 4_000
@@ -262,16 +262,20 @@ export class CallTimeouts {
   }
 
   #startTimer(): void {
+    const wasStarting = this.#host.isStarting === true
     this.#timer = link()
     after(this.#host.clock, tickMs, this.#timer, () => {
       this.#tick += 1
       if (this.#host.storageTrouble !== undefined) this.#troubleTick = this.#tick
+      const isStarting = this.#host.isStarting === true
+      if (wasStarting && !isStarting) this.#answeredTick = this.#tick
+      const limitMs = isStarting ? maxStartMs : this.#limitMs
       // A call times out if both its start and the last reply were at or before this tick.
-      const lastTick = this.#tick - 1 - this.#limitMs / tickMs
+      const lastTick = this.#tick - 1 - limitMs / tickMs
       for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
         if (call.sinceTick > lastTick || (call.behind?.tick ?? -Infinity) > lastTick) continue
         this.#hasTimedOut = true
-        this.#giveUp(call, this.#limitMs)
+        this.#giveUp(call, limitMs)
       }
       this.#timer = undefined
       if (this.#calls.size > 0) this.#startTimer()

@@ -6,6 +6,7 @@ import { link, listen, orAborted, type Abortable, type LinkedSignal } from '../a
 import { startTimeout, withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { chargeOutages, maxOutageMs, type StorageWitness } from './storage-outage.ts'
+import { stillStarting } from './wait-timeout.ts'
 
 /**
  * A time budget that all waits of one call share. Time between the waits, such as in the application's callback, is not
@@ -29,7 +30,7 @@ export class Deadline {
     this.#leftMs = this.timeoutMs ?? Infinity
   }
 
-  /** Makes the timeout name the shared storage, if that fails. */
+  /** Makes the timeout name the shared storage if that fails, or say that the app is starting. */
   explainedBy(witness: StorageWitness): this {
     this.#witness = witness
     return this
@@ -84,9 +85,12 @@ export class Deadline {
   }
 
   #timeOut(limits: LinkedSignal): void {
-    const cause = this.#witness?.storageTrouble?.cause
-    const why =
-      cause === undefined ? '' : ` (the service waits for its shared storage, and ${cause})`
+    const trouble = this.#witness?.storageTrouble
+    const cause =
+      this.#witness?.isStarting === true
+        ? stillStarting
+        : trouble && `the service waits for its shared storage, and ${trouble.cause}`
+    const why = cause === undefined ? '' : ` (${cause})`
     const message = `${this.#what} was cancelled after ${String(this.timeoutMs ?? maxOutageMs)} ms${why}; try again, or wait longer`
     limits.abort(new CoordinationError('TIMEOUT', withNote(this.#clock, message)))
   }

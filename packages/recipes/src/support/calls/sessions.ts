@@ -30,6 +30,8 @@ export interface Sessions extends StorageWitness {
   /** Set for an app. */
   readonly admission?: Admission
   readonly pendingWrites: PendingWrites
+  /** Set for an app. Waits for its first session, before a call's default limit begins. Returns `undefined` if the call need not wait. */
+  awaitStart?(what: string, path: string, call: Call | undefined): Promise<unknown> | undefined
   readonly clock: Clock
   readonly entropy: Entropy
   /** Aborts when the app begins to close. */

@@ -8,7 +8,11 @@ import { orAborted, type Abortable } from '../abort-signals.ts'
 import { startTimer, type Clock } from '../clock.ts'
 
 /** What knows of trouble with the shared storage: a session, or a provider of sessions. */
-export type StorageWitness = Pick<Session, 'storageTrouble'> & Partial<Pick<Session, 'alive'>>
+export interface StorageWitness
+  extends Pick<Session, 'storageTrouble'>, Partial<Pick<Session, 'alive'>> {
+  /** True for an app that has not had a session yet. */
+  readonly isStarting?: boolean
+}
 
 /**
  * A call without a time limit gives up after waiting this long in an outage. It may be the cause: a transaction that awaits it can

@@ -18,6 +18,10 @@ export interface WaitTimeout extends CoordinationError {
 /** The usual reason why an ensemble does not answer. */
 export const noQuorum = 'the ensemble has no quorum, or this process cannot reach it'
 
+/** A call with a default limit waits this long for the app's first session, and its limit then begins. A first deploy takes about 15 s. */
+export const maxStartMs = 30_000
+export const stillStarting = 'the app is still starting, and waits for its first session'
+
 /** A replica names the cause once its writes have paused for some seconds. */
 const seeLogs =
   "If this lasts, the replicas' logs say why, in CONCLAVE_PAUSED or CONCLAVE_BACKUP_FAILED"
@@ -32,10 +36,14 @@ export interface Wait {
 
 /** Says why a call has got no answer. `reason` applies unless the storage is known to fail. */
 export function explainSilence(
-  { storageTrouble }: StorageWitness,
+  { storageTrouble, isStarting = false }: StorageWitness,
   outcome: CoordinationError['outcome'],
-  reason = `${noQuorum}, or it is overloaded, or its shared storage is down`,
+  reason = isStarting
+    ? stillStarting
+    : `${noQuorum}, or it is overloaded, or its shared storage is down`,
 ): string {
+  if (isStarting)
+    return `${reason}; await app.ready() first, or try again later. If this lasts, onWait or the warning CONCLAVE_WAITING says why`
   if (storageTrouble === undefined) return `${reason}; try again later. ${seeLogs}`
   const result = outcome === 'unknown' ? 'The call may still take effect' : 'The call had no effect'
   return `the service waits for its shared storage, and continues when that is back. ${result}. The service ${storageTrouble.cause}`
