@@ -16,6 +16,7 @@ import { join } from 'node:path'
 import { freePorts } from '../../support/processes/free-ports.ts'
 import { asProcessOne, processOneOf } from '../../support/processes/process-one.ts'
 import { ServiceProcess } from '../../support/processes/service-process.ts'
+import { atTerminal } from '../../support/processes/terminal.ts'
 import { nowMs, sleep, until } from '../../support/processes/waiting.ts'
 import { readCode, root } from '../../support/source-files.ts'
 import { seed } from '../../support/seed.ts'
@@ -151,7 +152,7 @@ const interruptScripts: Program = async ({ checksTime }, say) => {
   const joining = readme.slice(0, readme.indexOf('app.schedule'))
   for (const [name, work] of Object.entries(scripts)) {
     const program = `import { setTimeout as sleep } from 'node:timers/promises'\n${joining}setTimeout(console.log, 200, 'works')\n${work}`
-    const script = start(program, 'standalone')
+    const script = start(program, 'standalone', atTerminal)
     await until('it works', () => script.text.includes('works'))
     const stopped = stop(script, 'SIGINT')
     await Promise.race([stopped, sleep(checksTime ? 1_000 : 10_000)])

@@ -2,7 +2,6 @@
  * The steps of one app after a stop signal. It retires in any case: it leaves its group, lets requests and earlier work
  * finish, and stops its runs, leaders and partitions. It closes only when stop-signals.ts or the application says so.
  */
-import { env } from 'node:process'
 import { CoordinationError } from '@conclave/core'
 import { startTimer, type App, type Clock, type DrainStep } from '@conclave/recipes'
 import {
@@ -14,6 +13,7 @@ import {
   type Schedule,
 } from '@conclave/runtime'
 import { serversClosed, type HttpServers } from './http-servers.ts'
+import { isInterrupt } from './interrupt.ts'
 
 /** The settings of a shutdown, from `closeOnSignals` and from the adapter of a framework. */
 export interface ShutdownSettings {
@@ -25,11 +25,6 @@ export interface ShutdownSettings {
   readonly timeoutMs?: number | undefined
   /** Closes the framework, which then closes the app. */
   readonly closeHost: (() => PromiseLike<unknown>) | undefined
-}
-
-/** Returns true for Ctrl-C. PM2 stops and reloads its processes with SIGINT. */
-export function isInterrupt(signal: NodeJS.Signals): boolean {
-  return signal === 'SIGINT' && env['pm_id'] === undefined
 }
 
 export class AppShutdown {

@@ -13,7 +13,8 @@ import {
   refuseUnknownKeys,
   requireBag,
 } from '@conclave/runtime'
-import { AppShutdown, isInterrupt, type ShutdownSettings } from './app-shutdown.ts'
+import { AppShutdown, type ShutdownSettings } from './app-shutdown.ts'
+import { isInterrupt } from './interrupt.ts'
 import { HttpServers } from './http-servers.ts'
 import { reportWaits } from './stop-report.ts'
 import { onStopSignal, type StoppingApp } from './stop-signals.ts'
@@ -31,7 +32,7 @@ export interface CloseOnSignalsOptions {
   readonly drain?: (() => any) | undefined
   /** The time limit of `drain` and of requests, in ms. Then `onError` is told, and the shutdown continues. Default: 10,000; without `drain`, at least `graceMs`. */
   readonly drainMs?: number | undefined
-  /** As for `close()`. It counts from the signal, so it runs beside `drain`. Default: 20,000 after SIGTERM, but at most `timeoutMs` minus 8,000; 0 after Ctrl-C. */
+  /** As for `close()`. It counts from the signal, so it runs beside `drain`. Default: 20,000, but at most `timeoutMs` minus 8,000; 0 after Ctrl-C at a terminal. */
   readonly graceMs?: number | undefined
   /** As for `close()`. If the app owns its peer, it includes `drain`. Default: that of `close()`. */
   readonly timeoutMs?: number | undefined

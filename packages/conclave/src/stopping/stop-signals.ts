@@ -17,6 +17,7 @@ import {
   takeHoldOfProcess,
   warn,
 } from '@conclave/runtime'
+import { isInterrupt } from './interrupt.ts'
 
 const signals = ['SIGTERM', 'SIGINT'] as const
 /** Within this time, Ctrl-C counts once: a terminal sends it to the whole process group, and npm forwards it too. */
@@ -80,7 +81,7 @@ function stopListening(): void {
 
 function onSignal(signal: NodeJS.Signals): void {
   if (phase.type === 'ending') {
-    if (signal === 'SIGINT' && machineClock.nowMs() >= phase.hurriesFromMs) void raise(signal)
+    if (isInterrupt(signal) && machineClock.nowMs() >= phase.hurriesFromMs) void raise(signal)
     return
   }
   if (otherListenerCount(signal) === 0) return void end(signal)

@@ -5,6 +5,7 @@ import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { ServiceProcess } from '../../../../test/support/processes/service-process.ts'
+import { atTerminal } from '../../../../test/support/processes/terminal.ts'
 import { sleep, until } from '../../../../test/support/processes/waiting.ts'
 import { ensembleOptions, freePorts, openPeer, temporaryFolder, timing } from '../workspace.ts'
 
@@ -157,7 +158,7 @@ describe('with closeOnSignals, a process', () => {
       discovery,
       kind,
     ]
-    const service = new ServiceProcess({ command, channel: 'text' })
+    const service = new ServiceProcess({ command: [...atTerminal, ...command], channel: 'text' })
     onTestFinished(() => service.kill())
     await until(`it prints ${line}`, () => service.text.includes(line))
     return service

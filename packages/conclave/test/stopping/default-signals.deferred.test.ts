@@ -5,6 +5,7 @@ import { buffer, text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { ServiceProcess } from '../../../../test/support/processes/service-process.ts'
+import { atTerminal } from '../../../../test/support/processes/terminal.ts'
 import { sleep, until } from '../../../../test/support/processes/waiting.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
@@ -12,12 +13,17 @@ const program = await bundled('packages/conclave/test/stopping/default-program.t
 const lateProgram = await bundled('packages/conclave/test/stopping/late-join-program.ts')
 const earlyProgram = await bundled('packages/conclave/test/stopping/early-server-program.ts')
 
-async function started(kind: string, peer = 'inline', env = {}) {
+async function started(kind: string, peer = 'inline', env = {}, hasTerminal = false) {
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
   if (peer === 'remote') await (await openPeer(options)).ready()
   const source = peer === 'remote' ? `unix:${options.dir}` : { ...options, thread: 'inline' }
   const command = [process.execPath, program, JSON.stringify(source), kind]
-  const service = new ServiceProcess({ command, channel: 'text', env: { ...process.env, ...env } })
+  const service = new ServiceProcess({
+    // A group of its own has no terminal, even if the tests have one.
+    ...(hasTerminal ? { command: [...atTerminal, ...command] } : { command, isGroup: true }),
+    channel: 'text',
+    env: { ...process.env, ...env },
+  })
   onTestFinished(() => service.kill())
   await until('its job runs', () => service.text.includes('port'))
   const url = `http://127.0.0.1:${/port (\d+)/.exec(service.text)?.[1]}`
@@ -46,10 +52,11 @@ test.each([
 })
 
 test.each([
-  ['at a terminal aborts the job', {}, 'aborted'],
-  ['from PM2 lets the job finish', { pm_id: '0' }, 'finished'],
-])('SIGINT %s, and no WebSocket delays the end', async (_, env, outcome) => {
-  const { service, url, said } = await started('no listener', 'inline', env)
+  ['at a terminal aborts the job', {}, true, 'aborted'],
+  ['without a terminal lets the job finish', {}, false, 'finished'],
+  ['from PM2 at a terminal lets the job finish', { pm_id: '0' }, true, 'finished'],
+])('SIGINT %s, and no WebSocket delays the end', async (_, env, hasTerminal, outcome) => {
+  const { service, url, said } = await started('no listener', 'inline', env, hasTerminal)
   const upgrade = get(url, { headers: { connection: 'upgrade', upgrade: 'chat' } })
   const [, socket] = (await once(upgrade, 'upgrade')) as [unknown, NodeJS.Socket]
   socket.on('error', () => undefined)
@@ -98,7 +105,7 @@ test('the close of a server that is older than join, and has had no connection, 
 })
 
 test('a shutdown names the job that it waits for, ignores a second SIGTERM, and ends at Ctrl-C', async () => {
-  const { service, url } = await started('long job')
+  const { service, url } = await started('long job', 'inline', {}, true)
   service.signal('SIGTERM')
   await until('it says why', () => /CONCLAVE_STOPPING.*SIGTERM.*schedule report/.test(service.text))
   await until('it accepts no connection', () =>
@@ -113,6 +120,15 @@ test('a shutdown names the job that it waits for, ignores a second SIGTERM, and 
   service.signal('SIGINT')
 
   expect(await service.ended).toBe('SIGINT')
+})
+
+test('without a terminal, a repeated SIGINT does not cut the job short', async () => {
+  const { service } = await started('long job')
+  const repeating = setInterval(() => service.signal('SIGINT'), 200)
+  onTestFinished(() => clearInterval(repeating))
+  await until('it says why', () => /CONCLAVE_STOPPING.*SIGINT.*schedule report/.test(service.text))
+
+  expect(service.isUp).toBe(true)
 })
 
 test('an exit in a listener is real, and a warning names the job that it cuts', async () => {
