@@ -7,7 +7,7 @@ import { join } from 'conclave'
 const { ENSEMBLE, SECRET, BACKUP, DATA_DIR = '/data', PROBE_PORT = '8080' } = process.env
 // ENSEMBLE is the URL of shared storage: postgres:// or s3://. Only its other forms, such as dns://, need BACKUP to name it.
 const options = { dir: DATA_DIR, ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
-// It does not wait for the ensemble, so that the probes answer meanwhile. /readyz says what is missing.
+// It does not wait for the ensemble, so that the probes answer meanwhile. The log says what is missing.
 const app = await join(options, '/shop', { waitForSession: false })
 
 createServer(httpHandler(app.peer)).listen(Number(PROBE_PORT))

@@ -136,7 +136,7 @@ test("the dashboard lists the start of a map's keys, and looks up a whole one", 
   expect(await read('4815')).toContain('has no key')
 })
 
-test('a failing probe tells its reason only to this machine', async () => {
+test('in development, a failing probe tells its reason only to this machine', async () => {
   const { peer, app } = await service()
   await app.close()
   await peer.close()
@@ -152,7 +152,7 @@ test('a failing probe tells its reason only to this machine', async () => {
   }
   const proxied = { 'x-forwarded-for': '192.0.2.1' }
   const hidden =
-    "not ready: for the reason, read this process's log, or ask at localhost on its machine\n"
+    "not ready: for the reason, read this process's log, or run `conclave status` on its machine\n"
 
   expect(await bodyOf(handler)).toContain('closed')
   expect(await bodyOf(handler, proxied)).toBe(hidden)

@@ -7,6 +7,7 @@ import { isIP, type AddressInfo } from 'node:net'
 import type { Peer } from 'conclave'
 import { dashboard } from 'conclave/dashboard'
 import { httpHandler, type HttpHandler } from 'conclave/http'
+import { showsProxy } from 'conclave/internal'
 import type { HttpAddress } from './configuration/serve-options.ts'
 import { log } from './log.ts'
 
@@ -53,8 +54,8 @@ export class HttpPort {
     this.#handler = (request, response) => {
       const [path = ''] = (request.url ?? '/').split('?')
       const isPublic = publicPaths.includes(path) || (isOpen && path !== '/')
-      if (!isPublic && !isOwnBrowser(request.socket.remoteAddress, request.headers.host))
-        refuseRemote(response)
+      const isLocal = isOwnBrowser(request.socket.remoteAddress, request.headers.host)
+      if (!isPublic && (!isLocal || showsProxy(request))) refuseRemote(response)
       else if (path === '/') pages(request, response)
       else routes(request, response)
     }

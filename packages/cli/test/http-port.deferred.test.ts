@@ -84,6 +84,9 @@ test('a server shows the dashboard, answers probes and commands, and starts alth
   expect((await fetch(url, change)).status).toBe(403)
   for (const path of ['/', '/v1/sessions', '/ask/dump'])
     expect(await statusFor(url + path, 'evil.example'), path).toBe(403)
+  const proxied = { headers: { 'x-forwarded-for': '192.0.2.1' } }
+  for (const path of ['/', '/v1/sessions'])
+    expect((await fetch(url + path, proxied)).status, path).toBe(403)
   for (const path of ['/readyz', '/metrics', '/ask/ruok'])
     expect(await statusFor(url + path, 'evil.example'), path).toBe(200)
   expect((await fetch(`${url}/v1/handover`, { method: 'POST' })).status).toBe(403)

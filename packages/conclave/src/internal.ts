@@ -20,4 +20,5 @@ export {
   type ServiceReplica,
 } from './admin/backup/inspect-service.ts'
 export { connectToPeer } from './admin/http/admin-connection.ts'
+export { showsProxy } from './admin/http/local-request.ts'
 export { openDirectChannels } from './join/direct-channels.ts'

@@ -36,7 +36,7 @@ test('all routes answer in both processes, even while the peer moves', async () 
   await other.ready()
   const paths = ['/livez', '/readyz', '/metrics', '/commands/ruok', '/v1/status', '/v1/sessions']
   const [ofHost, ofOther] = [
-    await serve(httpHandler(host, { routes: 'all' })),
+    await serve(httpHandler(host, { writable: true })),
     await serve(httpHandler(other, { routes: 'all' })),
   ]
   const failures = async (ask: typeof ofHost): Promise<readonly string[]> => {

@@ -71,7 +71,7 @@ async function checkReadOnly(
   search: string,
   job: Job,
 ): Promise<void> {
-  const server = createServer(dashboard(peer))
+  const server = createServer(dashboard(peer, { authorize: () => true }))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   try {
     const { port } = server.address() as AddressInfo

@@ -29,7 +29,7 @@ export async function startEnsemble(options: DashboardOptions = {}): Promise<Liv
   )
   const [first] = peers
   if (first === undefined) throw new Error('there is no peer')
-  const pages = dashboard(first, options)
+  const pages = dashboard(first, { authorize: () => true, ...options })
   await Promise.all(peers.map((peer) => peer.ready()))
   const server = createServer(pages)
   await new Promise<void>((resolve) => server.listen(0, host, resolve))

@@ -21,7 +21,8 @@ async function replica(ensemble: string) {
   const source = { ensemble, secret: 'c3'.repeat(32), dir, listen: { host: '127.0.0.1' } }
   const app = await join(source, '/shop', { closeOnSignals: false, onError: () => undefined })
   await app.schedule('report', '@yearly', () => undefined).resume()
-  const server = createServer(dashboard(app.peer, { writable: true })).listen(0, '127.0.0.1')
+  const pages = dashboard(app.peer, { authorize: () => true, writable: true })
+  const server = createServer(pages).listen(0, '127.0.0.1')
   await once(server, 'listening')
   return {
     app,

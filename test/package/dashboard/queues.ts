@@ -89,7 +89,7 @@ async function checkReadOnly(
   writable: Page,
   queue: Queue,
 ): Promise<void> {
-  const server = createServer(dashboard(peer))
+  const server = createServer(dashboard(peer, { authorize: () => true }))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   try {
     const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`

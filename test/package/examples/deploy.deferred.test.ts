@@ -121,7 +121,8 @@ test('service.mjs says what it waits for, runs its job, and closes on SIGTERM at
   const [peerPorts, probePorts] = [ports.slice(0, 3), ports.slice(3)]
   const [firstPort = 0] = probePorts
   const alone = startedReplica(program, peerPorts, firstPort)
-  await until('it waits', async () => /^503 .*must answer/.test(await readiness(firstPort)))
+  await until('it waits', async () => (await readiness(firstPort)).startsWith('503 not ready'))
+  await until('its log says why', () => /CONCLAVE_WAITING.*must answer/.test(alone.text))
   expect((await fetch(`http://127.0.0.1:${firstPort}/v1/sessions`)).status).toBe(404)
   alone.signal('SIGTERM')
   expect(await alone.ended, alone.text).toBe('SIGTERM')

@@ -55,7 +55,10 @@ export const sharedMonitoring: Program = async (_extent, say) => {
 
 /** Asks all routes, kills the host, and continues asking until the peer runs here. Returns the number of those answers. */
 async function askAcrossKill(peer: SharedPeer, host: ServiceProcess<'place'>): Promise<number> {
-  const [routes, pages] = [httpHandler(peer, { writable: true }), dashboard(peer)]
+  const [routes, pages] = [
+    httpHandler(peer, { writable: true }),
+    dashboard(peer, { authorize: () => true }),
+  ]
   await using server = createServer((request, response) =>
     routes(request, response, () => pages(request, response)),
   )

@@ -75,10 +75,10 @@ export class PodWorker {
     }
   }
 
-  /** Asks from within the pod, because only there a probe tells its reason. */
-  getInside(port: string | number, path: string): Promise<string> {
-    const url = `http://127.0.0.1:${this.#numberOf(port)}${path}`
-    const script = `fetch("${url}").then((response) => response.text()).then(console.log)`
+  /** Asks `/readyz` at the peer's socket file, because only there a probe tells its reason. */
+  readiness(): Promise<string> {
+    const socketPath = 'fs.readFileSync("/data/admin.address", "utf8").trim()'
+    const script = `http.get({ socketPath: ${socketPath}, path: "/readyz" }, (response) => response.pipe(process.stdout))`
     return this.sandbox.exec(['node', '-e', `'${script}'`]).catch(String)
   }
 

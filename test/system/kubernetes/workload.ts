@@ -55,7 +55,7 @@ export class Workload {
   /** Waits until `/readyz` of some pod gives this reason. */
   says(reason: RegExp): Promise<void> {
     return eventually(`a pod says ${reason.source}`, async () => {
-      const texts = await Promise.all(this.pods.map((one) => one.getInside(this.#port, '/readyz')))
+      const texts = await Promise.all(this.pods.map((one) => one.readiness()))
       return texts.some((text) => reason.test(text))
     })
   }

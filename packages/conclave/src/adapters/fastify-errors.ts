@@ -2,9 +2,9 @@
  * Keeps the messages of Conclave's errors from visitors: they name the shared storage, keys and the holders of locks.
  * Unlike Express and NestJS, Fastify sends the message of an unhandled error in production too.
  */
-import { env } from 'node:process'
 import { CoordinationError } from '@conclave/core'
 import type { FastifyInstance } from 'fastify'
+import { runsInDevelopment } from '../peer/host.ts'
 
 const publicMessage = 'The request has failed'
 
@@ -24,9 +24,9 @@ export function hideErrorMessages(fastify: FastifyInstance): void {
 
 /**
  * Returns the error for a failed save of a session. \@fastify/session saves again for each error response, and Fastify sends
- * the last of those errors past all hooks. So in production, only its `cause` has the whole message.
+ * the last of those errors past all hooks. So outside development, only its `cause` has the whole message.
  */
-export function publicError(error: unknown): unknown {
-  if (env['NODE_ENV'] !== 'production' || !(error instanceof CoordinationError)) return error
+export function publicError(error: unknown, peer: unknown): unknown {
+  if (!(error instanceof CoordinationError) || runsInDevelopment(peer)) return error
   return Object.assign(new CoordinationError(error.code, publicMessage, { cause: error }), error)
 }

@@ -1,9 +1,9 @@
 /** The Fastify plugin, which provides the `App` as `fastify.conclave`. hosted-app.ts opens and closes the app. */
-import { env } from 'node:process'
 import { CoordinationError } from '@conclave/core'
 import type { App } from '@conclave/recipes'
 import { machineClock, warn } from '@conclave/runtime'
 import type { FastifyPluginAsync } from 'fastify'
+import { runsInDevelopment } from '../peer/host.ts'
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
 import { hideErrorMessages } from './fastify-errors.ts'
@@ -44,7 +44,6 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
     const message = `fastify.${name} exists already: set the option name to another value`
     throw new CoordinationError('BAD_OPTION', message)
   }
-  if (env['NODE_ENV'] === 'production') hideErrorMessages(fastify)
   // Fastify adds options of its own, such as `prefix`.
   const given = Object.fromEntries(hostedAppKeys.map((key) => [key, options[key]]))
   const closing = new AbortController()
@@ -60,6 +59,7 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
     await (await starting.catch(() => undefined))?.close()
   })
   const hosted = await starting
+  if (!runsInDevelopment(hosted.app.peer)) hideErrorMessages(fastify)
   fastify.decorate(name, hosted.app)
   if (!hasPreClose(fastify.version)) return
   fastify.addHook('preClose', async () => {

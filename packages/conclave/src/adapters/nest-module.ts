@@ -8,7 +8,7 @@ import {
   ModulesContainer,
 } from '@nestjs/core'
 import { DecoratedMethods } from './decorated-methods.ts'
-import { messageOf } from '@conclave/core/internal'
+import { CoordinationError } from '@conclave/core'
 import { App, type Job } from '@conclave/recipes'
 import { checkHostVersion } from '../platform/host-versions.ts'
 import { HostedApp, startApp, type AdapterOptions } from './hosted-app.ts'
@@ -31,7 +31,10 @@ export interface ConclaveHealthResult {
   readonly status: 'up' | 'degraded' | 'down'
   /** The state of the session. */
   readonly state: string
-  /** Why there is no session, or the task that has failed or has a problem. A problem leaves the status `up`. */
+  /**
+   * The task that has failed or has a problem, or else that there is no session, with the code of Conclave's error. A problem
+   * leaves the status `up`. The route usually has no login, so the error itself is only in `app.health()`.
+   */
   readonly message?: string
 }
 
@@ -55,7 +58,13 @@ export class ConclaveHealth {
       works.find((one) => one.state === 'failed') ??
       (error === undefined ? works.find((one) => one.problem !== undefined) : undefined)
     if (work === undefined && error === undefined) return { [key]: { status, state } }
-    const message = work === undefined ? messageOf(error) : `${work.name}: ${messageOf(work.error)}`
+    // The name of a stuck lock or `once` is a key of the application.
+    const what =
+      work === undefined
+        ? 'no session can be opened'
+        : `${work.problem === 'stuck' ? 'a call or task' : work.name} is ${work.problem ?? 'failing'}`
+    const cause = work === undefined ? error : work.error
+    const message = cause instanceof CoordinationError ? `${what} (${cause.code})` : what
     return { [key]: { status, state, message } }
   }
 }

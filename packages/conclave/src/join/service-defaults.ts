@@ -4,7 +4,7 @@ import { resolve } from 'node:path'
 import { badOption } from '@conclave/runtime'
 import type { SourceOptions } from '../client/client-options.ts'
 import { defaultDir } from '../options/default-dir.ts'
-import { forDevelopment, signOfProduction } from '../options/development.ts'
+import { forDevelopment, signOfProduction, withoutEnsemble } from '../options/development.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 
 /** Fills in `dir` and `ensemble`. Throws `BAD_OPTION` if the ensemble is missing, and this does not look like development. */
@@ -15,8 +15,9 @@ export function withDefaults(given: SourceOptions): OpenOptions | ReplicaOptions
   // The manual's tests name 'standalone', and use the same directory.
   const isLocalTest =
     ensemble === 'standalone' && (given.dir ?? given.id ?? given.backup) === undefined
-  const mark = { [forDevelopment]: given.ensemble === undefined || isLocalTest }
-  return { ...given, ...mark, dir, ensemble } as OpenOptions | ReplicaOptions
+  const isMissing = given.ensemble === undefined
+  const marks = { [forDevelopment]: isMissing || isLocalTest, [withoutEnsemble]: isMissing }
+  return { ...given, ...marks, dir, ensemble } as OpenOptions | ReplicaOptions
 }
 
 function whyEnsembleIsNeeded(given: SourceOptions, dir: string): string | undefined {

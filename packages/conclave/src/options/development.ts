@@ -17,8 +17,10 @@ const platformVariables = {
   ECS_CONTAINER_METADATA_URI_V4: 'Amazon ECS',
   K_SERVICE: 'Cloud Run',
   CLOUD_RUN_JOB: 'Cloud Run',
+  CLOUD_RUN_WORKER_POOL: 'Cloud Run',
   GAE_INSTANCE: 'App Engine',
   CONTAINER_APP_NAME: 'Azure Container Apps',
+  CONTAINER_APP_JOB_NAME: 'Azure Container Apps',
   WEBSITE_INSTANCE_ID: 'Azure App Service',
   FLY_MACHINE_ID: 'Fly.io',
   DYNO: 'Heroku',
@@ -35,13 +37,21 @@ const markText = 'A process without ENSEMBLE has made this directory, so product
 /** The key by which `join` tells `open` that the options are its defaults for development. */
 export const forDevelopment = Symbol('for development')
 
+/** The key by which it tells that the ensemble was missing. `ENSEMBLE=standalone` is also used on servers. */
+export const withoutEnsemble = Symbol('without ensemble')
+
 /** Returns what shows that this process runs on a server, if anything does. */
 export function signOfProduction(): string | undefined {
   const mode = env['NODE_ENV'] ?? ''
   if (mode === 'production') return 'NODE_ENV is production'
-  if (['development', 'test'].includes(mode) || env['CI']) return undefined
+  if (['development', 'test'].includes(mode) || isInCi()) return undefined
   const [name, platform] = Object.entries(platformVariables).find(([one]) => env[one]) ?? []
   return name && `${name} shows that this process runs on ${String(platform)}`
+}
+
+/** Services set `CI=false` so that the build of a front end tolerates warnings. Some CI systems put their name into the variable. */
+function isInCi(): boolean {
+  return !['', '0', 'false', 'no', 'off'].includes((env['CI'] ?? '').trim().toLowerCase())
 }
 
 /** Marks a new directory of development. Rejects with `CONFIG_MISMATCH` if a marked one is opened with shared storage, or in production. */

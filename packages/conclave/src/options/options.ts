@@ -25,6 +25,7 @@ import type { ArchiveLocation } from '../archive/url/archive-options.ts'
 import type { AskPassword, DatabaseLogin } from '../archive/url/database-password.ts'
 import { isPostgresUrl } from '../archive/url/postgres-url.ts'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
+import { withoutEnsemble } from './development.ts'
 import {
   backupOption,
   discoveryOption,
@@ -147,6 +148,8 @@ export interface PeerOptions {
   /** The server id. With discovery it is 0, and `members` is empty. */
   readonly id: PeerId
   readonly dir: string
+  /** True if `join` or an adapter got no `ensemble`, which only happens in development. */
+  readonly lacksEnsemble: boolean
   readonly discovery: Discovery | null
   readonly members: readonly Member[]
   /** `null` for a standalone peer, which has no network. */
@@ -223,6 +226,7 @@ export function resolveOptions(given: unknown): PeerOptions {
   const maxSilentPeerMs = isFixed ? undefined : defaultMaxSilentPeerMs
   const rest = {
     dir,
+    lacksEnsemble: Reflect.get(bag, withoutEnsemble) === true,
     thread,
     timing,
     maxSilentPeerMs,

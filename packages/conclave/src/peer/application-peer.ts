@@ -72,6 +72,10 @@ export class ApplicationPeer implements Peer, Host {
     return this.#backend.readHost
   }
 
+  get lacksEnsemble(): boolean {
+    return this.#options.lacksEnsemble
+  }
+
   get identity(): unknown {
     return this
   }

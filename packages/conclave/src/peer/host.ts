@@ -1,4 +1,5 @@
 /** What `join` and the adapters use of a peer beyond its public type. Every kind of peer implements it. */
+import { env } from 'node:process'
 import type { RelayAccess } from '@conclave/net'
 import type { SessionHost } from '@conclave/recipes'
 import type { Peer } from './api/peer.ts'
@@ -9,6 +10,8 @@ import type { InspectedPeer } from './monitoring/inspection.ts'
 export interface Host extends SessionHost, InspectedPeer, Pick<Peer, 'ready'> {
   /** Whether it comes from `open()`, from `share()`, or from `conclave/testing`. */
   readonly hostKind: 'opened' | 'shared' | 'simulated'
+  /** True for a peer that was started without `ensemble`, and for that of a test. */
+  readonly lacksEnsemble: boolean
   /** Equal for all handles of one peer, also when a program is evaluated again. */
   readonly identity: unknown
   /** The way to the peer's relay, for direct channels. */
@@ -31,4 +34,13 @@ export function hostOf(source: unknown): Host | undefined {
 /** Returns true if `share()` has returned the peer. */
 export function isShared(peer: Pick<Peer | SharedPeer, 'id'>): peer is SharedPeer {
   return hostOf(peer)?.hostKind === 'shared'
+}
+
+/**
+ * Returns true if a response may show what Conclave knows without a login. Many servers lack `NODE_ENV`, and behind a proxy
+ * their visitors look like the machine's own browser.
+ */
+export function runsInDevelopment(peer: unknown): boolean {
+  const mode = env['NODE_ENV']
+  return mode === 'development' || (mode !== 'production' && hostOf(peer)?.lacksEnsemble === true)
 }

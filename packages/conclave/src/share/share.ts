@@ -167,6 +167,10 @@ class SharedPeerHandle implements SharedPeer, Host {
     return this.#keeper.peer
   }
 
+  get lacksEnsemble(): boolean {
+    return this.#options.lacksEnsemble
+  }
+
   get identity(): string {
     return this.#options.dir
   }

@@ -19,6 +19,7 @@ import type { VirtualTime } from './virtual-time.ts'
 export class TestPeer implements Peer, Host {
   readonly closed: Promise<CoordinationError | undefined>
   readonly hostKind = 'simulated'
+  readonly lacksEnsemble = true
   readonly relayAccess: RelayAccess
   readonly #peer: ApplicationPeer
   readonly #time: VirtualTime

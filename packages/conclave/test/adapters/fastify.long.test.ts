@@ -61,6 +61,20 @@ describe('the plugin for Fastify', () => {
     expect(own.json()).toMatchObject({ message: 'an error of the application' })
   })
 
+  test("on a server without NODE_ENV, a visitor's error page names no key", async () => {
+    vi.stubEnv('NODE_ENV', undefined)
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const server = fastify()
+    const source = { dir: await temporaryFolder(), ensemble: 'standalone', thread } as const
+    await server.register(conclave, { path: '/billing', source })
+    const signal = AbortSignal.abort()
+    server.get('/invoice', () => server.conclave.lock('invoice/ada', () => 'locked', { signal }))
+    const failed = await server.inject('/invoice')
+    await server.close()
+
+    expect(failed.json()).toMatchObject({ code: 'ABORTED', message: 'The request has failed' })
+  })
+
   test('exposes the peer that it opens for the options of share(), and closes it', async () => {
     const server = fastify()
     const source = { dir: await temporaryFolder(), ensemble: 'standalone', thread } as const

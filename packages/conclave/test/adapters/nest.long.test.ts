@@ -76,8 +76,27 @@ describe('ConclaveModule', () => {
     await group.advance(1_500)
 
     expect(nest.get(ConclaveHealth).check()).toEqual({
-      conclave: { status: 'up', state: 'connected', message: 'schedule report: null' },
+      conclave: { status: 'up', state: 'connected', message: 'schedule report is failing' },
     })
+  })
+
+  test("the health check shows neither a job's id and error, nor the name of a stuck lock", async () => {
+    await using group = await ensemble({ peers: 1 })
+    const join = { clock: group.clock, onError: () => undefined }
+    const nest = await startNest({ options: { path: '/billing', source: group.peer(1), join } })
+    const app = nest.get(App)
+    const messageNow = () => nest.get(ConclaveHealth).check()['conclave']?.message
+    const held = await app.acquire('reset/ada')
+    const waiting = app.lock('reset/ada', () => undefined)
+    await group.advance(70_000)
+    expect(messageNow()).toBe('a call or task is stuck (TIMEOUT)')
+    await Promise.all([held.release(), waiting])
+
+    const mails = app.queue('mails')
+    mails.work(() => Promise.reject(new Error('ada is unknown')), { retry: { attempts: 1 } })
+    await mails.add({}, { id: 'reset-token' })
+    await group.advance(1_000)
+    expect(messageNow()).toBe('queue mails is failing (JOB_FAILED)')
   })
 })
 

@@ -1,7 +1,7 @@
 /** The probes of an orchestrator, on real peers that lose and find their quorum. */
-import type { Peer } from 'conclave'
+import { share, type Peer } from 'conclave'
 import { httpHandler } from 'conclave/http'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { ensembleOptions, openPeer, temporaryFolder } from '../workspace.ts'
 import { serve } from './http-client.ts'
 
@@ -12,7 +12,7 @@ async function statuses(ask: Awaited<ReturnType<typeof serve>>): Promise<readonl
 test('a peer is live at once, and ready once it has found a leader', async () => {
   const [first, second, third] = await ensembleOptions(3)
   const peers: Peer[] = [await openPeer(first as never)]
-  const ask = await serve(httpHandler(peers[0] as Peer))
+  const ask = await serve(httpHandler(peers[0] as Peer, { writable: true }))
 
   expect(await statuses(ask)).toEqual([200, 503])
   const { body } = await ask('GET', '/readyz')
@@ -30,6 +30,18 @@ test('a peer is live at once, and ready once it has found a leader', async () =>
   expect(await statuses(ask), 'while closing').toEqual([200, 503])
   await closed
   expect(await statuses(ask), 'when closed').toEqual([200, 503])
+})
+
+test('on a server without NODE_ENV, a failing probe tells no reason to what may be a local proxy', async () => {
+  vi.stubEnv('NODE_ENV', undefined)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const peer = await share({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
+  const ask = await serve(httpHandler(peer))
+  await peer.close()
+  const remedy =
+    "for the reason, read this process's log, or run `conclave status` on its machine\n"
+
+  expect(await ask('GET', '/readyz')).toMatchObject({ status: 503, body: `not ready: ${remedy}` })
 })
 
 test('with the option routes, the handler has no others', async () => {

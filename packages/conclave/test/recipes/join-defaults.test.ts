@@ -3,9 +3,11 @@ import { existsSync, rmSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { join, type JoinSource } from 'conclave'
+import { dashboard } from 'conclave/dashboard'
 import { conclave } from 'conclave/fastify'
 import fastify from 'fastify'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { serve } from '../http/http-client.ts'
 import { temporaryFolder } from '../workspace.ts'
 
 const unset = { ensemble: undefined, secret: undefined, thread: 'inline' } as const
@@ -57,7 +59,13 @@ test.each([{}, { id: 1 }, { backup: 'file:///backups/shop' }, { replica: false }
   },
 )
 
-test.each(['KUBERNETES_SERVICE_HOST', 'ECS_CONTAINER_METADATA_URI_V4', 'FLY_MACHINE_ID'])(
+test.each([
+  'KUBERNETES_SERVICE_HOST',
+  'ECS_CONTAINER_METADATA_URI_V4',
+  'FLY_MACHINE_ID',
+  'CLOUD_RUN_WORKER_POOL',
+  'CONTAINER_APP_JOB_NAME',
+])(
   'a missing ensemble is refused beside %s, unless NODE_ENV or CI shows that this is no server',
   async (name) => {
     vi.stubEnv(name, 'set').stubEnv('CI', undefined).stubEnv('NODE_ENV', undefined)
@@ -68,6 +76,30 @@ test.each(['KUBERNETES_SERVICE_HOST', 'ECS_CONTAINER_METADATA_URI_V4', 'FLY_MACH
     await (await join(unset, '/shop')).close()
     vi.stubEnv('NODE_ENV', undefined).stubEnv('CI', 'true')
     await (await join(unset, '/shop')).close()
+  },
+)
+
+test.each(['', 'false', 'FALSE', '0', 'no', 'off'])(
+  'on a platform, CI=%s does not excuse a missing ensemble',
+  async (value) => {
+    vi.stubEnv('RAILWAY_REPLICA_ID', 'set').stubEnv('CI', value).stubEnv('NODE_ENV', undefined)
+    await expectRefusal(unset, /RAILWAY_REPLICA_ID shows.*every job/)
+  },
+)
+
+test.each([
+  [undefined, undefined, 200],
+  ['standalone', undefined, 403],
+  ['standalone', 'test', 403],
+  ['standalone', 'development', 200],
+])(
+  'with the ensemble %s and NODE_ENV=%s, the dashboard answers a local request with %s',
+  async (ensemble, mode, status) => {
+    vi.stubEnv('NODE_ENV', mode).stubEnv('CI', 'true')
+    await using app = await join({ ...unset, ensemble }, '/shop')
+    const ask = await serve(dashboard(app.peer))
+
+    expect((await ask('GET', '/')).status).toBe(status)
   },
 )
 

@@ -79,7 +79,7 @@ export function fastifySessionStore(
   }
   const { answer } = sessions
   const answerSave = (saving: Promise<void>, done: Callback | undefined): unknown =>
-    answer(saving, done && ((error) => done(publicError(error))))
+    answer(saving, done && ((error) => done(publicError(error, app.peer))))
   const store: FastifySessionStore = {
     get(id, done?: Callback) {
       const known = done && entries.known(id)

@@ -1,8 +1,8 @@
 /** Decides who may see the dashboard: whoever `authorize` admits, and without it only a developer at this machine. */
 import type { IncomingMessage } from 'node:http'
-import { env } from 'node:process'
 import { messageOf } from '@conclave/core/internal'
 import { badOption, warn } from '@conclave/runtime'
+import { runsInDevelopment } from '../../peer/host.ts'
 import { isFromThisMachine } from '../http/local-request.ts'
 
 type Incoming = IncomingMessage | Request
@@ -14,8 +14,8 @@ const remedy =
   'To admit others, pass authorize to dashboard(): a function that gets the request, and returns true for an administrator.'
 
 /** Returns the gate for the option `authorize`. Throws `BAD_OPTION`. */
-export function gateOption(authorize: unknown): Gate {
-  if (authorize === undefined) return async (request) => refusalByDefault(request)
+export function gateOption(authorize: unknown, peer: unknown): Gate {
+  if (authorize === undefined) return async (request) => refusalByDefault(request, peer)
   if (typeof authorize !== 'function')
     throw badOption('authorize', authorize, 'expected a function that gets the request')
   const decide = authorize as (request: Incoming) => unknown
@@ -33,8 +33,9 @@ export function gateOption(authorize: unknown): Gate {
   }
 }
 
-function refusalByDefault(request: Incoming): string | undefined {
-  if (env['NODE_ENV'] === 'production') return `In production, this page answers nobody. ${remedy}`
+function refusalByDefault(request: Incoming, peer: unknown): string | undefined {
+  if (!runsInDevelopment(peer))
+    return `This page answers only in development: without ENSEMBLE, or with NODE_ENV=development. ${remedy}`
   // Such a request has only headers, and its sender chooses those.
   if (!('socket' in request))
     return `A Request does not say where it comes from, so this page answers nobody. ${remedy}`

@@ -46,8 +46,8 @@ import { missingZnode, znodePage } from './znode-page.ts'
 export interface DashboardOptions<Incoming = IncomingMessage | Request> {
   /**
    * Gets each request, as it was passed to the handler, and returns `true` to admit it. All others get 403. Default:
-   * only a browser on this machine that came through no proxy is admitted, and nobody through `fetch` or if `NODE_ENV`
-   * is `production`.
+   * nobody is admitted, except in development (without `ensemble`, or with `NODE_ENV=development`) a browser on this
+   * machine that shows no proxy, and does not come through `fetch`.
    */
   readonly authorize?:
     | ((request: Incoming) => boolean | undefined | PromiseLike<boolean | undefined>)
@@ -94,7 +94,7 @@ export function dashboard(
 ): Dashboard {
   const bag = requireBag(options, 'the second argument of dashboard()')
   refuseUnknownKeys(bag, ['authorize', 'writable', 'auth'])
-  const refusalOf = gateOption(bag['authorize'])
+  const refusalOf = gateOption(bag['authorize'], peer)
   const isWritable = flagOption(bag['writable'], 'writable')
   const pages = new Pages(
     peer ?? inspected(peer),

@@ -8,6 +8,7 @@ import { badOption, flagOption, refuseUnknownKeys, requireBag } from '@conclave/
 import { inspected, readingsOf } from '../../peer/monitoring/inspection.ts'
 import type { Peer } from '../../peer/api/peer.ts'
 import type { SharedPeer } from '../../peer/api/shared-peer.ts'
+import { runsInDevelopment } from '../../peer/host.ts'
 import { requireApp } from '../../options/require-app.ts'
 import { recoveryPath } from '../../peer/ports/socket-files.ts'
 import type { Recover } from '../../peer/opening/store-replacement.ts'
@@ -67,7 +68,7 @@ interface Route {
   readonly method: 'GET' | 'POST'
   /** True if only a writable handler has the route. */
   readonly isPrivileged?: boolean
-  /** What a probe tells other machines in place of the reason of a failure, which names addresses and the storage. */
+  /** What a probe tells visitors in place of the reason of a failure, which names addresses and the storage. */
   readonly publicFailure?: string
   /** Returns `undefined` if it has sent the answer itself. */
   answer(asked: RouteRequest): Promise<Answer | undefined> | Answer
@@ -117,7 +118,7 @@ export function httpHandler(
   peer: Peer | SharedPeer | undefined,
   options: HttpHandlerOptions = {},
 ): HttpHandler {
-  return handlerOf('httpHandler()', options, (wanted) => peerResponder(peer, wanted))
+  return handlerOf('httpHandler()', peer, options, (wanted) => peerResponder(peer, wanted))
 }
 
 /**
@@ -127,13 +128,14 @@ export function httpHandler(
 export function appHandler(app: App, options: HttpHandlerOptions = {}): HttpHandler {
   requireApp(app, 'appHandler()')
   const peer = app.peer as Peer | SharedPeer | undefined
-  return handlerOf('appHandler()', options, (wanted) =>
+  return handlerOf('appHandler()', peer, options, (wanted) =>
     peer === undefined ? sessionResponder(app, wanted) : peerResponder(peer, wanted),
   )
 }
 
 function handlerOf(
   caller: string,
+  peer: Peer | SharedPeer | undefined,
   options: HttpHandlerOptions,
   responderOf: (wanted: readonly string[]) => Responder,
 ): HttpHandler {
@@ -153,23 +155,20 @@ function handlerOf(
     const refusal = refusalOf(route, request, isWritable)
     if (refusal !== undefined) return send(request, response, refusal)
     const asked = { isWritable, request, response, path }
+    const tellsReason = (): boolean =>
+      isWritable || (runsInDevelopment(peer) && isFromThisMachine(request))
     answerTo(name, route, asked)
       .catch(errorAnswer)
-      .then((answer) => answer && send(request, response, shownPartOf(answer, route, asked)))
+      .then((answer) => answer && send(request, response, shownPartOf(answer, route, tellsReason)))
       // Earlier middleware has left the response in a state in which it cannot be sent.
       .catch(() => response.destroy())
   }
 }
 
-/** Probes are often on a public port, so only this machine and the callers of a writable handler learn why one fails. */
-function shownPartOf(
-  answer: Answer,
-  { publicFailure }: Route,
-  { isWritable, request }: Omit<RouteRequest, 'peer'>,
-): Answer {
-  if (publicFailure === undefined || answer.status === 200) return answer
-  if (isWritable || isFromThisMachine(request)) return answer
-  const remedy = "for the reason, read this process's log, or ask at localhost on its machine"
+/** Probes are often on a public port, so only a developer and the callers of a writable handler learn why one fails. */
+function shownPartOf(answer: Answer, { publicFailure }: Route, tellsReason: () => boolean): Answer {
+  if (publicFailure === undefined || answer.status === 200 || tellsReason()) return answer
+  const remedy = "for the reason, read this process's log, or run `conclave status` on its machine"
   return text(answer.status, `${publicFailure}: ${remedy}`)
 }
 
