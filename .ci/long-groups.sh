@@ -283,7 +283,7 @@ on_cloud() {
 
 for_clouds() {
   tools iproute2:ip util-linux:unshare
-  step 'get azurite' 600 npm install --no-save --ignore-scripts --prefix "$scratch/clouds" azurite@3.35.0
+  step 'get azurite' 600 npm install --no-save --ignore-scripts --prefix "$scratch/clouds" azurite@3.38.0
   step "Google's failures" 120 unshare --net sh -c "ip link set lo up && ${source[*]} test/system/acceptance/bucket/google-failures.ts"
 }
 
@@ -421,11 +421,11 @@ long_all-released() {
   step 'split keys' 1200 "${source[@]}" test/compat/released/split-keys/run.ts
 }
 
-short_all-installs() { step 'another way to install' 1800 npm run test:install -- $(pick 1 guide tools mounts keyv git folder fresh-clone); }
+short_all-installs() { step 'another way to install' 1800 npm run test:install -- $(pick 1 guide tools mounts managers keyv git folder fresh-clone); }
 long_all-installs() { step 'every way to install' $hour npm run test:install; }
 
 # Other runtimes, Windows under Wine, and development servers.
-short_hosts() { step hosts 900 npm run test:hosts -- $(pick 1 node bun deno permission nodemon nest-11); }
+short_hosts() { step hosts 900 npm run test:hosts -- $(pick 1 node old-node bun deno permission nodemon nitro nest-11); }
 
 long_hosts() {
   tools wine:wine wine64:/usr/lib/wine/wine64

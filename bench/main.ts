@@ -20,7 +20,6 @@ await runNamed('bench', {
     'what the TLS of the secret costs writes and direct messages',
   ],
   bursts: ['bench/bursts.ts', 'time and memory of 3,000 and 30,000 calls at once'],
-  binding: ['bench/binding.ts', "what binding a callback's writes costs locks and routes"],
   sessions: ['bench/sessions.ts', 'local reads of sessions, and the memory of a quiet replica'],
   pair: ['bench/pair.ts', 'the pauses of two replicas'],
 })

@@ -3,14 +3,11 @@
 import { onLines } from './text/printable.ts'
 import { surviveClosedOutput } from './log.ts'
 import { exitCodes } from './frame/exit-codes.ts'
-import { nodeFault } from './frame/node-version.ts'
 import { listenForTermination } from './signals.ts'
 import { withoutPasswordsOf } from './configuration/place-url.ts'
 import { UsageError } from './configuration/usage.ts'
 
 async function run(args: readonly string[]): Promise<number> {
-  const fault = nodeFault(process.version)
-  if (fault !== undefined) throw new Error(fault)
   if (args[0] === 'serve') {
     const termination = listenForTermination()
     // Imported only here, so that the other commands start fast, even if the database cannot be loaded.

@@ -7,7 +7,6 @@ import { CoordinationError } from 'conclave'
 import { describe, expect, test } from 'vitest'
 import { commandGroups } from '../src/commands/all-commands.ts'
 import { exitCodeOf } from '../src/frame/exit-codes.ts'
-import { nodeFault } from '../src/frame/node-version.ts'
 import { run } from './captured-screen.ts'
 import { startCommand } from './command-process.ts'
 import { sharedPeer } from './shared-peer.ts'
@@ -55,11 +54,6 @@ test.each([
   const { code, notes } = await run(args)
 
   expect([code, notes.split('\n')[0]]).toEqual([2, `conclave: ${message}`])
-})
-
-test('an old version of Node.js is named, with the one that is needed', () => {
-  expect(nodeFault('v24.23.0')).toBe('Node.js v24.23.0 is too old: install 26.0.0 or a newer one')
-  expect([nodeFault('v26.0.0'), nodeFault('v27.1.0')]).toEqual([undefined, undefined])
 })
 
 test('bash completes commands and flags', async () => {

@@ -27,6 +27,7 @@ import {
   type RollupOutput,
 } from 'rollup'
 import { dts } from 'rollup-plugin-dts'
+import { outsideOfBundle } from '../../runtime/src/bundle-advice.ts'
 import { builtFile, hashOfInputs, isBuildCurrent, stampBuild } from './build-stamp.ts'
 import { workerScriptModule, workerScriptOf } from './bundle-worker.ts'
 
@@ -35,10 +36,12 @@ const dist = join(root, 'dist')
 
 interface Manifest {
   readonly exports: Readonly<Record<string, string | { '@conclave/source': string }>>
+  readonly engines: { readonly node: string }
   readonly dependencies: Readonly<Record<string, string>>
   readonly peerDependencies: Readonly<Record<string, string>>
 }
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest
+const minNode = manifest.engines.node.replace('>=', '')
 
 /** The sources of the exports, by the names that they have in `dist`. */
 const entries: Record<string, string> = {}
@@ -102,7 +105,7 @@ const sources: Plugin = {
     if (!path.endsWith('.ts')) return null
     return transform(code, {
       loader: 'ts',
-      target: 'node26',
+      target: `node${minNode}`,
       sourcefile: path,
       sourcemap: true,
     })
@@ -110,13 +113,16 @@ const sources: Plugin = {
 }
 
 /**
- * Within a bundle of ES modules nothing of Node can be required, and what the bundler says of it names no
- * way out. So this comes first in every file.
+ * Comes first in every file. An older Node.js would fail later, at some missing feature; Bun and Deno report versions of their own
+ * choice. And within a bundle of ES modules nothing of Node can be required, and what the bundler says of it names no way out.
  */
-const bundleCheck = `try {
+const hostCheck = `if (typeof process === 'object' && parseInt(process.versions?.node) < ${minNode} && !process.versions.bun && !process.versions.deno) {
+  throw new Error('conclave needs Node.js ${minNode} or later, and this is ' + process.version + ': upgrade Node.js');
+}
+try {
   require('node:module');
 } catch (cause) {
-  throw new Error('conclave cannot run inside a bundle of ES modules: keep it outside (esbuild: --external:conclave)', { cause });
+  throw new Error(${JSON.stringify(`conclave cannot run inside a bundle of ES modules: ${outsideOfBundle}`)}, { cause });
 }
 `
 
@@ -175,7 +181,7 @@ async function bundleProgram(): Promise<RollupOutput> {
     entryFileNames: '[name].cjs',
     chunkFileNames: chunkName,
     ...withMaps,
-    intro: bundleCheck,
+    intro: hostCheck,
     hoistTransitiveImports: false,
     // Jest can require, and not import.
     dynamicImportInCjs: false,

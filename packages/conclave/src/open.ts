@@ -11,6 +11,7 @@ import {
   type Cancellation,
 } from './platform/cancellation.ts'
 import { systemEntropy } from './platform/entropy.ts'
+import { requireSyncForInlinePeer } from './platform/restrictions.ts'
 import { WaitReports } from './platform/wait-reports.ts'
 import { recoveryOrderIn } from './admin/backup/recovery-order.ts'
 import { checkDevelopmentMark, forDevelopment } from './options/development.ts'
@@ -35,6 +36,7 @@ export function open(options: OpenOptions | ReplicaOptions): Promise<Peer> {
 /** Checks the options. Also refuses a standalone peer in production that looks accidental, as after a variable has not reached the process. */
 export function resolveForOpening(options: OpenOptions | ReplicaOptions): PeerOptions {
   const resolved = resolveOptions(options)
+  if (resolved.thread === 'inline') requireSyncForInlinePeer()
   // With a backup, a second machine waits for this one, and does not run beside it.
   const isAlone = resolved.network === null && options.id === undefined && resolved.archive === null
   if (!isAlone || env['NODE_ENV'] !== 'production') return resolved

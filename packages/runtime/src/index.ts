@@ -1,5 +1,6 @@
 /** Utilities that the packages outside the pure core share: clocks, abort signals, option checks and decoding. */
 export { createAskingController, createController, onAbort } from './abort-signals.ts'
+export { outsideOfBundle } from './bundle-advice.ts'
 export { withCaller } from './caller-stack.ts'
 export {
   alignClock,

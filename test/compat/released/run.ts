@@ -54,7 +54,7 @@ async function checkFirstSteps(): Promise<void> {
   project.write('first-steps.mjs', read('examples/first-steps.ts'))
   const itself = await releasedProgram(relative(root, join(released, 'first-steps.ts')))
   const printed = await run('node', [fileURLToPath(itself)], { cwd: mkdtempSync(`${folder}-`) })
-  assert.equal(await project.runFresh('', 'first-steps.mjs'), printed)
+  assert.equal(await project.runFresh('first-steps.mjs'), printed)
 }
 
 compile()
@@ -62,5 +62,5 @@ await checkFirstSteps()
 for (const path of paths.filter((one) => one.endsWith('.test.ts')))
   await run('node', ['--test', path], { cwd: folder })
 await checkReportJob(project, ['node'], read('examples/report-job.ts'))
-await checkHosts(project, '', read)
+await checkHosts(project, read)
 console.log(`the examples of ${lastRelease} compile and run`)

@@ -64,6 +64,6 @@ export async function checkDashboardMounts(project: Project, tarball: string): P
   await project.install([tarball, `koa@${koaVersion}`, ...versioned])
   for (const [name, mount] of Object.entries(frameworks())) {
     project.write(`${name}.mjs`, programWith(mount))
-    assert.equal((await project.runFresh('', `${name}.mjs`)).trim(), 'true 200 true', name)
+    assert.equal((await project.runFresh(`${name}.mjs`)).trim(), 'true 200 true', name)
   }
 }

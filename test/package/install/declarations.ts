@@ -42,7 +42,7 @@ export async function checkTypes(project: Project, program: string): Promise<voi
     }
   }
   await checkNode10(project)
-  assert.notEqual(await project.runFresh('', 'compiled/first.mjs'), '')
+  assert.notEqual(await project.runFresh('compiled/first.mjs'), '')
 }
 
 /** `node10` reads no `exports`. With `--strict`, an entry without types is an error. */

@@ -45,7 +45,7 @@ function untilReports(service: ServiceProcess, more: number): Promise<void> {
 
 /** The README's job, with a data directory that nodemon sees. It restarts once for a change, and then stays. */
 export async function checkNodemon(project: Project): Promise<void> {
-  await project.install(['nodemon@3.1.10'])
+  await project.install(['nodemon@3.1.15'])
   project.write(
     'job.mjs',
     readText('examples/report-job.ts')

@@ -8,7 +8,7 @@ export const entries = Object.keys(readManifest('package.json').exports ?? {})
   .filter((subpath) => subpath !== './package.json')
   .map((subpath) => `conclave${subpath.slice(1)}`)
 
-export async function checkEntries(project: Project, nodes: readonly string[]): Promise<void> {
+export async function checkEntries(project: Project): Promise<void> {
   const programOf = (load: string): string => `
 for (const entry of ${JSON.stringify(entries)}) {
   const names = Object.keys(${load}(entry)).filter((name) => !['default', 'module.exports'].includes(name))
@@ -17,9 +17,7 @@ for (const entry of ${JSON.stringify(entries)}) {
 `
   project.write('entries.mjs', programOf('await import'))
   project.write('entries.cjs', programOf('require'))
-  for (const node of nodes) {
-    const imported = await project.runFresh(node, 'entries.mjs')
-    assert.doesNotMatch(imported, / $/m, 'an entry exports nothing')
-    assert.equal(await project.runFresh(node, 'entries.cjs'), imported)
-  }
+  const imported = await project.runFresh('entries.mjs')
+  assert.doesNotMatch(imported, / $/m, 'an entry exports nothing')
+  assert.equal(await project.runFresh('entries.cjs'), imported)
 }

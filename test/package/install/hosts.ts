@@ -72,14 +72,14 @@ interface Service {
 }
 
 /** The project must have the hosts. `read` returns a file of the repository. */
-export async function checkHosts(project: Project, node: string, read = readText): Promise<void> {
+export async function checkHosts(project: Project, read = readText): Promise<void> {
   for (const name of ['peer', ...examples]) {
     await writeExample(project, name, read(`examples/adapters/${name}.ts`))
   }
   project.write('metrics.mjs', ofMetrics)
   await Promise.all([
-    ...examples.map((name) => checkHost(project, node, name)),
-    project.runFresh(node, 'metrics.mjs'),
+    ...examples.map((name) => checkHost(project, name)),
+    project.runFresh('metrics.mjs'),
   ])
 }
 
@@ -104,7 +104,7 @@ await group.close()
 /** The project must have prom-client 13 and Fastify 3. An adapter that is used with them says so. */
 export async function checkOlderHosts(project: Project): Promise<void> {
   project.write('older-hosts.mjs', ofOlderHosts)
-  const printed = await project.runFresh('', 'older-hosts.mjs')
+  const printed = await project.runFresh('older-hosts.mjs')
   assert.match(printed, /CONCLAVE_HOST_VERSION prom-client 13\.2\.0 is installed/)
   assert.match(printed, /expected '4\.x \|\| 5\.x' fastify version, '3\.29\.5' is installed/)
 }
@@ -130,13 +130,13 @@ async function writeExample(project: Project, name: string, text: string): Promi
   project.write(`${name}.mjs`, code)
 }
 
-async function checkHost(project: Project, node: string, name: string): Promise<void> {
+async function checkHost(project: Project, name: string): Promise<void> {
   const newFolder = (): string => mkdtempSync(join(project.folder, `${name}-`))
   const ports = await freePorts(3)
   const ENSEMBLE = ports.map((port) => `127.0.0.1:${port}`).join()
   const env = { ENSEMBLE, PORT: '0' }
   const services = [1, 2].map(() =>
-    collect(project.start(node, `${name}.mjs`, { cwd: newFolder(), env })),
+    collect(project.start(`${name}.mjs`, { cwd: newFolder(), env })),
   )
   const peer = await open({ dir: newFolder(), ensemble: ENSEMBLE })
   try {

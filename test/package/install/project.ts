@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { ServiceProcess } from '../../support/processes/service-process.ts'
 import { portOf, roleOf, word } from '../../../packages/cli/test/serve-output.ts'
@@ -81,17 +81,17 @@ export class Project {
     await run('npm', ['install', ...fromCache, ...packages], { cwd: this.folder })
   }
 
-  /** Runs a file of the project, in an empty folder, with the `node` of a folder if one is given. */
-  runFresh(node: string, file: string, ...options: readonly string[]): Promise<string> {
+  /** Runs a file of the project, in an empty folder. */
+  runFresh(file: string, ...options: readonly string[]): Promise<string> {
     const cwd = mkdtempSync(join(this.folder, 'run-'))
-    return run('node', [...options, join(this.folder, file)], { cwd, env: this.#with(node) })
+    return run('node', [...options, join(this.folder, file)], { cwd })
   }
 
-  /** Starts a file of the project, with the `node` of a folder if one is given. */
-  start(node: string, file: string, { cwd, env, args = [] }: Start): ChildProcess {
+  /** Starts a file of the project. */
+  start(file: string, { cwd, env, args = [] }: Start): ChildProcess {
     return spawn('node', [join(this.folder, file), ...args], {
       cwd,
-      env: { ...clean, ...this.#with(node), ...env },
+      env: { ...clean, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     })
   }
@@ -106,15 +106,14 @@ export class Project {
   }
 
   /** Starts the command as the documents say, asks it something as a client, and ends it. */
-  async serve(node: string): Promise<void> {
+  async serve(): Promise<void> {
     const data = mkdtempSync(join(this.folder, 'served-'))
     const args = ['conclave', 'serve', '--port', '0', '--dir', data, '--words', 'ruok']
-    const env = { ...clean, ...this.#with(node) }
     const served = new ServiceProcess({
       command: ['npx', ...args],
       channel: 'text',
       cwd: this.folder,
-      env,
+      env: clean,
       isGroup: true,
     })
     try {
@@ -124,9 +123,5 @@ export class Project {
       served.signal('SIGTERM')
       await served.ended
     }
-  }
-
-  #with(node: string): NodeJS.ProcessEnv {
-    return node === '' ? {} : { PATH: `${node}${delimiter}${process.env['PATH'] ?? ''}` }
   }
 }

@@ -45,10 +45,10 @@ interface Failure {
   readonly stack: string
 }
 
-export async function checkStacks(project: Project, node: string): Promise<void> {
+export async function checkStacks(project: Project): Promise<void> {
   project.write('stacks.mjs', program)
   for (const flags of [[], ['--enable-source-maps']]) {
-    const failures = JSON.parse(await project.runFresh(node, 'stacks.mjs', ...flags)) as Failure[]
+    const failures = JSON.parse(await project.runFresh('stacks.mjs', ...flags)) as Failure[]
     assert.equal(failures.length, 6, 'two calls fail in each of three ways')
     for (const failure of failures) checkStack(failure)
     const isMapped = failures.some(({ stack }) => /\.ts:\d+/.test(stack))

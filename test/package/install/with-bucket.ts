@@ -62,7 +62,7 @@ async function serving(
 
 async function checkPnpm(packages: readonly string[]): Promise<void> {
   const project = new Project(join(scratch, 'pnpm'))
-  await run('npx', ['--yes', 'pnpm@10.34.10', 'add', '--ignore-scripts', ...packages], {
+  await run('npx', ['--yes', 'pnpm@12.32.0', 'add', '--ignore-scripts', ...packages], {
     cwd: project.folder,
   })
   project.write('start.mjs', program)

@@ -13,9 +13,3 @@ export function versionNumber(text: string): number | null {
 export function versionText(number: number): string {
   return [number / 1e6, (number / 1e3) % 1e3, number % 1e3].map(Math.floor).join('.')
 }
-
-/** Returns an error message if the version is too old; otherwise `undefined`. */
-export function nodeFault(text: string): string | undefined {
-  if ((versionNumber(text) ?? Infinity) >= minNodeVersion) return undefined
-  return `Node.js ${text} is too old: install ${versionText(minNodeVersion)} or a newer one`
-}

@@ -49,6 +49,7 @@ import { noteSession } from '../peer/ports/sharer-sessions.ts'
 import { explainedTimeout, waitReasonsOf } from '../peer/monitoring/wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
 import { localRelayAccess } from '../platform/relay-socket.ts'
+import { requireSockets } from '../platform/restrictions.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { attempt } from '../session/attempt.ts'
@@ -68,6 +69,7 @@ export async function shareBy(
   caller: Caller,
 ): Promise<SharedPeer> {
   const resolved = resolveForOpening(options)
+  requireSockets()
   declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir, id, onWait } = resolved
   const what = caller === 'join' ? 'join()' : `share ${dir}`

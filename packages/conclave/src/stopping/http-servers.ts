@@ -96,7 +96,7 @@ export class HttpServers {
     return this.busyCount === 0
   }
 
-  /** Node's `close()` ends only the connections that are idle at that moment, and before Node 24 no HTTP/2 session. */
+  /** Node's `close()` ends only the connections that are idle at that moment, and `stopListening` ends none. */
   #sweep(): void {
     if (this.#phase === 'stopped') return
     const sinceMs = machineClock.nowMs() - lingerMs

@@ -4,6 +4,7 @@ import { constants } from 'node:os'
 import { isMainThread, setEnvironmentData } from 'node:worker_threads'
 import { TextDecoder, TextEncoder } from 'node:util'
 import { CoordinationError } from '@conclave/core/internal'
+import { outsideOfBundle } from '@conclave/runtime'
 import type * as level from 'level'
 
 /** Globals that `level` needs while it loads. Jest's jsdom environment lacks them. */
@@ -24,15 +25,24 @@ export async function loadLevel(dir?: string): Promise<typeof level> {
   } catch (cause) {
     // Keep only the first line: the errors from bundles, and for a missing prebuilt binary, have several.
     const [reason = ''] = String((cause as Partial<Error>).message).split('\n')
-    const advice = /^(No native build|Cannot find|Dynamic require|__dirname is not)/.test(reason)
-      ? '; in a bundled application keep conclave outside the bundle (esbuild: --external:conclave), elsewhere install it again on this machine'
-      : ''
-    throw new CoordinationError('STORAGE_FAILED', `LevelDB cannot be loaded: ${reason}${advice}`, {
-      cause,
-    })
+    throw new CoordinationError(
+      'STORAGE_FAILED',
+      `LevelDB cannot be loaded: ${reason}${adviceOn(reason)}`,
+      {
+        cause,
+      },
+    )
   } finally {
     for (const [name] of missing) Reflect.deleteProperty(globalThis, name)
   }
+}
+
+function adviceOn(reason: string): string {
+  if (reason.includes('loading addons is disabled'))
+    return ' With --permission, pass --allow-addons'
+  return /^(No native build|Cannot find|Dynamic require|__dirname is not)/.test(reason)
+    ? `; in a bundled application ${outsideOfBundle}, elsewhere install it again on this machine`
+    : ''
 }
 
 /** Returns the path of the loaded addon, or an empty string if it is embedded in the executable. */

@@ -118,7 +118,7 @@ function http2(project: Project): Promise<string> {
     import { join } from 'conclave/recipes'
     const app = await join(options, '/shop')
     const server = createServer(async ({ url }, response) => {
-      console.log('begun', url) // Node 20 has no diagnostics channel for HTTP/2.
+      console.log('begun', url) // The diagnostics channel that logs the others is only for HTTP/1.
       response.end(await pay(app, url))
     }).listen(port, '127.0.0.1')`
   return written(project, [], program)

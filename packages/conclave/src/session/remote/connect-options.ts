@@ -12,6 +12,7 @@ import {
   refuseUnknownKeys,
   requireBag,
 } from '@conclave/runtime'
+import { requireSockets } from '../../platform/restrictions.ts'
 import type { JaasFile } from '../../options/jaas-file.ts'
 import { saslLoginOption, type SaslCredentials } from '../../options/sasl-options.ts'
 import { clientTlsOption } from '../../options/tls-options.ts'
@@ -95,6 +96,7 @@ export function resolveFound(options: unknown): ResolvedConnect {
 }
 
 function resolve(options: unknown, ensembleOf: () => Ensemble): ResolvedConnect {
+  requireSockets()
   const bag = options === undefined ? {} : requireBag(options, 'the second argument of connect()')
   const known = [
     'sessionTimeoutMs',

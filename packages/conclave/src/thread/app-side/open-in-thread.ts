@@ -2,7 +2,7 @@
 import { MessageChannel, type Worker } from 'node:worker_threads'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import { loadLevel } from '@conclave/storage'
-import { realClock, warn } from '@conclave/runtime'
+import { outsideOfBundle, realClock, warn } from '@conclave/runtime'
 import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
 import {
@@ -107,12 +107,15 @@ export async function startThread(
 }
 
 function notStarted(cause: unknown): CoordinationError {
-  const advice =
-    adviceOnFullHeap(cause) ??
-    (/^Cannot find module.*worker\.cjs/.test(messageOf(cause))
-      ? 'its file worker.cjs is missing; keep conclave outside the bundle (esbuild: --external:conclave)'
-      : `${messageOf(cause)}; try thread: 'inline', which needs no second thread`)
-  return new CoordinationError('PEER_FAILED', `the peer's thread could not start: ${advice}`, {
-    cause,
-  })
+  const message = `the peer's thread could not start: ${adviceOnFullHeap(cause) ?? adviceOn(cause)}`
+  return new CoordinationError('PEER_FAILED', message, { cause })
+}
+
+function adviceOn(cause: unknown): string {
+  const message = messageOf(cause)
+  if (/^Cannot find module.*worker\.cjs/.test(message))
+    return `its file worker.cjs is missing; ${outsideOfBundle}`
+  if (message.includes('--allow-worker'))
+    return 'Node.js runs with --permission: pass --allow-worker'
+  return `${message}; try thread: 'inline', which needs no second thread`
 }

@@ -8,7 +8,7 @@ import { CallerValue } from './caller.ts'
 
 /** Code with more handles is bound by the latest ones. They share their session, whose end is the usual loss. */
 const maxScopes = 8
-/** A server inherits the context of its `listen`. Before Node 24, a request also inherits that of the previous one on its connection. */
+/** A server inherits the context of its `listen`. */
 const serverEvents = ['tracing:net.server.listen:asyncStart', 'http.server.request.start']
 
 const scopes = new CallerValue<readonly HandleScope<unknown>[]>()
