@@ -44,3 +44,4 @@ export {
   type RestoreServiceOptions,
 } from './admin/backup/restore-service.ts'
 export { salvageDirectory, type Salvaged } from './admin/backup/salvage.ts'
+export type { PointInTime } from '@conclave/runtime'

@@ -216,3 +216,4 @@ export {
   type ZooKeeperErrorKind,
   type Zxid,
 } from '@conclave/core'
+export type { PointInTime } from '@conclave/runtime'

@@ -161,3 +161,4 @@ export {
   type WorkOptions,
   type WorkProblem,
 } from '@conclave/recipes'
+export type { PointInTime } from '@conclave/runtime'

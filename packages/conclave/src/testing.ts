@@ -43,3 +43,4 @@ export async function ensemble(options?: EnsembleOptions): Promise<TestEnsemble>
   if (settings.toleratedCount > 0) await test.until(() => test.peers.every(isTolerant))
   return test
 }
+export type { PointInTime } from '@conclave/runtime'

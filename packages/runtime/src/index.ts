@@ -49,6 +49,7 @@ export {
   wordOption,
   type Bag,
 } from './option-checks.ts'
+export { epochMsOf, isPointInTime, type PointInTime } from './points-in-time.ts'
 export { editDistance } from './edit-distance.ts'
 export { freeBuffer } from './free-buffer.ts'
 export { MessagePackReader, type Dialect } from './message-pack-reader.ts'

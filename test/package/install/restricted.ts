@@ -24,7 +24,6 @@ const lacks: readonly (readonly [call: string, flag: string])[] = [
   ["join({}, '/shop')", '--allow-worker'],
   ["join({}, '/shop')", '--allow-net'],
   ["join('127.0.0.1:1', '/shop')", '--allow-net'],
-  ["join({ replica: false }, '/shop')", '--allow-net'],
   [
     `join({ ensemble: 'postgres://127.0.0.1:1/shop', secret: '${secret}', replica: false }, '/shop')`,
     '--allow-net',

@@ -1,12 +1,14 @@
 /** Checks the options of `ensemble()`, and makes the options of each peer from them. */
-import { isDate } from 'node:util/types'
 import { defaultVoterCount, type Limits, type Timing } from '@conclave/core/internal'
 import {
   badOption,
+  epochMsOf,
   flagOption,
   integerOption,
+  isPointInTime,
   refuseUnknownKeys,
   requireBag,
+  type PointInTime,
 } from '@conclave/runtime'
 import type { EnsembleDiscovery } from '../options/discovery-options.ts'
 import { resolveOptions, type PeerOptions } from '../options/options.ts'
@@ -37,7 +39,7 @@ export interface EnsembleOptions {
   /**
    * What the wall clock shows at the start: a date, or ms since 1970. Default: 2023-11-14T22:13:20Z.
    */
-  readonly startsAt?: Date | number | undefined
+  readonly startsAt?: PointInTime | number | undefined
   /**
    * Lets virtual time pass no faster than real time, for code that waits for a real database or timer while it has a lock.
    * Default: false.
@@ -93,7 +95,7 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
   return {
     seed,
     startMs: integerOption(
-      isDate(startsAt) ? startsAt.getTime() : startsAt,
+      isPointInTime(startsAt) ? epochMsOf(startsAt) : startsAt,
       'startsAt',
       startBounds,
     ),

@@ -279,7 +279,7 @@ describe('an operator', () => {
     const beforeMistake = await nowApart()
     await shop.create('/b')
     const beforeRewind = await nowApart()
-    await rewindBackup(shop.backup, beforeMistake)
+    await rewindBackup(shop.backup, beforeMistake.toTemporalInstant())
     expect(await shop.restored()).toEqual([
       ['a'],
       expect.stringContaining('An operator has discarded'),

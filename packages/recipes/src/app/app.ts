@@ -4,7 +4,7 @@
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { assert, childPath } from '@conclave/core/internal'
-import { checkOptions } from '@conclave/runtime'
+import { checkOptions, type PointInTime } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
 import { topicNameOf } from '../channels/arguments.ts'
@@ -680,7 +680,7 @@ export class App<Peer = any> implements AsyncDisposable {
    * `join` and to `health().works`, and so does a time that is overdue or skipped. A member runs nothing if its clock
    * is wrong by more than 30 minutes, and reports that there, too.
    */
-  schedule(name: string, when: When | Date, fn: JobFunction, options?: JobOptions): Job {
+  schedule(name: string, when: When | PointInTime, fn: JobFunction, options?: JobOptions): Job {
     return beginJob(this.#member, name, withoutDate(when), fn, options)
   }
 

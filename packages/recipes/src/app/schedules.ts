@@ -3,7 +3,13 @@
  * run time. jobs/stored-schedules/ runs them within one session.
  */
 import type { Call, ReadOptions } from '@conclave/core'
-import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
+import {
+  callKeys,
+  checkCallOptions,
+  checkOptions,
+  integerOption,
+  type PointInTime,
+} from '@conclave/runtime'
 import { PlanControl } from '../jobs/stored-schedules/schedule-control.ts'
 import {
   describeSchedule,
@@ -67,7 +73,7 @@ export interface Schedules<Data = unknown> extends Work {
    * it. A run in progress continues. A key has at most 200 bytes. Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the
    * schedule is invalid.
    */
-  set(key: string, when: When | Date, options?: PlanOptions<Data>): Promise<void>
+  set(key: string, when: When | PointInTime, options?: PlanOptions<Data>): Promise<void>
   /**
    * Deletes the schedule with its last run, if it exists. No run begins after that, and the signal of a run in progress
    * aborts.

@@ -139,7 +139,7 @@ describe('schedule of an app', () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await joinOn(group, 1)
 
-    expect(() => app.schedule('report', 'at three', () => 1)).toThrow(/the plan "at three"/)
+    expect(() => app.schedule('report', 'at three', () => 1)).toThrow(/the schedule "at three"/)
     expect(() => app.schedule('', '* * * * *', () => 1)).toThrow(/the name of a job is ""/)
     await app.close()
   })

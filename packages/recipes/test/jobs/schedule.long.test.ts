@@ -163,11 +163,11 @@ describe('Schedule', () => {
   })
 
   test.each([
-    ['61 * * * *', {}, /the plan "61 \* \* \* \*" in the time zone "UTC" is invalid/],
+    ['61 * * * *', {}, /the schedule "61 \* \* \* \*" in the time zone "UTC" is invalid/],
     ['* * * * *', { timeZone: 'Mars/Base' }, /time zone "Mars\/Base" is invalid/],
     ['0 0 30 2 *', {}, /has no time in the future/],
     [{ everyMs: 10 }, {}, /option everyMs is 10: expected an interval in ms, from 1000/],
-    [null as unknown as When, {}, /the plan is null: expected a cron expression/],
+    [null as unknown as When, {}, /the schedule is null: expected a cron expression/],
     ['* * * * *', { missed: 'never' as 'skip' }, /option missed is "never"/],
   ])('the plan %j with %j is refused', async (when, options, message) => {
     await using group = await ensemble({ peers: 1 })

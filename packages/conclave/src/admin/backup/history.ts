@@ -1,5 +1,4 @@
 /** Lists what the shared storage has kept, exports it, goes back to a time, and starts afresh. */
-import { isDate } from 'node:util/types'
 import type { Call, Zxid } from '@conclave/core'
 import {
   CoordinationError,
@@ -14,7 +13,15 @@ import {
   type ChainStart,
   type Head,
 } from '@conclave/core/internal'
-import { badOption, callKeys, checkCallOptions, machineClock } from '@conclave/runtime'
+import {
+  badOption,
+  callKeys,
+  checkCallOptions,
+  epochMsOf,
+  isPointInTime,
+  machineClock,
+  type PointInTime,
+} from '@conclave/runtime'
 import {
   backupOfReplica,
   backupOfZnodes,
@@ -107,7 +114,7 @@ async function hasObjects(archive: Archive): Promise<boolean> {
  */
 export async function* exportBackup(
   backup: string,
-  options: Call & { readonly at?: Date | undefined } = {},
+  options: Call & { readonly at?: PointInTime | undefined } = {},
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { at, ...call } = checkCallOptions(options, [...callKeys, 'at']) as typeof options
   const atMs = at === undefined ? undefined : timeOption(at, 'at')
@@ -134,7 +141,7 @@ export async function* exportBackup(
  */
 export function rewindBackup(
   backup: string,
-  to: Date,
+  to: PointInTime,
   options: RewindOptions = {},
 ): Promise<Rewound> {
   return withName('rewindBackup()', backup, options, async (archive, name) => {
@@ -185,8 +192,9 @@ export function nameOption(name: unknown): string | undefined {
 }
 
 function timeOption(time: unknown, name: string): number {
-  if (isDate(time) && !Number.isNaN(time.getTime())) return time.getTime()
-  throw badOption(name, time, 'expected a Date')
+  const ms = isPointInTime(time) ? epochMsOf(time) : NaN
+  if (!Number.isNaN(ms)) return ms
+  throw badOption(name, time, 'expected a Date, or a Temporal.Instant or ZonedDateTime')
 }
 
 /** A rewind to the future would undo nothing, but stop the service. */

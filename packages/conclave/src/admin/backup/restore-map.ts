@@ -2,7 +2,13 @@
 import type { Call, Session } from '@conclave/core'
 import { CoordinationError, dropSpareSlabs, validatePath } from '@conclave/core/internal'
 import { copyMap, type CopiedKeys } from '@conclave/recipes'
-import { badOption, callKeys, checkCallOptions, flagOption } from '@conclave/runtime'
+import {
+  badOption,
+  callKeys,
+  checkCallOptions,
+  flagOption,
+  type PointInTime,
+} from '@conclave/runtime'
 import type { LoadedChain } from '@conclave/storage'
 import { resolveCall } from '../../options/options.ts'
 import { intact, loadAt, pastTime } from './history.ts'
@@ -14,7 +20,7 @@ export interface RestoreMapOptions extends Call {
   /** The path of the map, such as `/shop/maps/prices`. */
   readonly path: string
   /** A time before the damage. */
-  readonly at: Date
+  readonly at: PointInTime
   /** Also replaces the values that have changed since. Default: false. */
   readonly overwrite?: boolean | undefined
   /** Only counts the keys, and changes none. Default: false. */

@@ -4,7 +4,7 @@
  */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
-import { checkOptions, durationOption, wordOption } from '@conclave/runtime'
+import { checkOptions, durationOption, wordOption, type PointInTime } from '@conclave/runtime'
 import { Deadline, remainingLimits } from '../../support/calls/deadline.ts'
 import { safely } from '../../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
@@ -63,7 +63,12 @@ export class Schedule {
   readonly #job: JobDefinition
 
   /** Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
-  constructor(session: Session, path: string, when: When | Date, options: ScheduleOptions = {}) {
+  constructor(
+    session: Session,
+    path: string,
+    when: When | PointInTime,
+    options: ScheduleOptions = {},
+  ) {
     validatePath(path)
     checkOptions(options, [...jobKeys, 'id', 'clock', 'entropy', 'onError'], 'Schedule')
     const { id = session.id, clock = systemClock, entropy = systemEntropy } = options

@@ -4,25 +4,30 @@
  * `reading` is the schedule as it is now, and `record` describes its last run. Each has a `sinceMs`, the time at which
  * its timing was set. If the two differ, `set` has changed the timing since that run began.
  */
-import { badOption, wholeMs } from '@conclave/runtime'
+import { badOption, isPointInTime, wholeMs, type PointInTime } from '@conclave/runtime'
 import type { MissedTimes } from '../runs/history.ts'
 import { retryMsOf } from '../runs/run-record.ts'
 import type { Progress } from '../schedule/next-step.ts'
-import { checkNewTiming, isDate, isDateText, timeOf } from '../times/date-text.ts'
+import { checkNewTiming, isDateText, timeOf } from '../times/date-text.ts'
 import { scheduledTimes, type ScheduledTimes, type When } from '../times/scheduled-times.ts'
 import type { ScheduleReading, ScheduleRecord, ScheduleTiming } from './schedule-znodes.ts'
 
 /** Converts the timing to its stored form. Throws `BAD_ARGUMENT` or `BAD_OPTION` if it is invalid. */
-export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number): ScheduleTiming {
+export function checkTiming(
+  when: When | PointInTime,
+  timeZone: unknown,
+  nowMs: number,
+): ScheduleTiming {
   if (timeZone !== undefined && typeof timeZone !== 'string') {
     throw badOption('timeZone', timeZone, "expected a name such as 'Europe/Berlin'")
   }
-  if (!isDate(when)) {
+  if (!isPointInTime(when)) {
     checkNewTiming(when, timeZone)
     scheduledTimes(when, timeZone, nowMs)
     return { when: typeof when === 'string' ? when : { everyMs: wholeMs(when.everyMs) }, timeZone }
   }
-  if (timeZone !== undefined) throw badOption('timeZone', timeZone, 'leave it out with a Date')
+  if (timeZone !== undefined)
+    throw badOption('timeZone', timeZone, 'leave it out with a Date, or a time of Temporal')
   return { when: { atMs: timeOf(when) } }
 }
 

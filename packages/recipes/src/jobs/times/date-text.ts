@@ -4,7 +4,14 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
-import { badOption, isRecord, refuseUnknownKeys } from '@conclave/runtime'
+import {
+  badOption,
+  epochMsOf,
+  isPointInTime,
+  isRecord,
+  refuseUnknownKeys,
+  type PointInTime,
+} from '@conclave/runtime'
 
 const iso = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(:\d\d([.,]\d+)?)? ?(Z|[+-]\d\d(:?\d\d)?)?$/i
 const zoneName = /\b(GMT|UTC?|[ECMP][SD]T)\b/i
@@ -16,24 +23,20 @@ export function isDateText(when: string): boolean {
   return when.includes(':')
 }
 
-/** Also recognizes the dates of another realm, such as Jest's. */
-export function isDate(when: unknown): when is Date {
-  return Object.prototype.toString.call(when) === '[object Date]'
-}
-
 /**
- * Returns a `Date` as text, rounded up to a whole second, and any other kind of schedule unchanged. Throws
+ * Returns a point in time as text, rounded up to a whole second, and any other kind of schedule unchanged. Throws
  * `BAD_ARGUMENT`.
  */
-export function withoutDate<When>(when: When | Date): When | string {
-  if (!isDate(when)) return when
+export function withoutDate<When>(when: When | PointInTime): When | string {
+  if (!isPointInTime(when)) return when
   return new Date(Math.ceil(timeOf(when) / 1_000) * 1_000).toISOString()
 }
 
-/** Returns the time of a `Date`. Throws `BAD_ARGUMENT` if it is invalid. */
-export function timeOf(date: Date): number {
-  if (!Number.isNaN(date.getTime())) return date.getTime()
-  throw new CoordinationError('BAD_ARGUMENT', 'the plan is an Invalid Date: pass a valid one')
+/** Returns the time in ms since 1970. Throws `BAD_ARGUMENT` for an invalid date. */
+export function timeOf(time: PointInTime): number {
+  const ms = epochMsOf(time)
+  if (!Number.isNaN(ms)) return ms
+  throw new CoordinationError('BAD_ARGUMENT', 'the schedule is an Invalid Date: pass a valid one')
 }
 
 /** Throws `BAD_ARGUMENT` or `BAD_OPTION` for a timing that the parser would accept with another meaning. */
@@ -46,7 +49,7 @@ export function checkNewTiming(when: unknown, timeZone: unknown): void {
   }
   const fault = isDateText(when) ? faultOfDate(when) : faultOfCron(when)
   if (fault === undefined) return
-  throw new CoordinationError('BAD_ARGUMENT', `the plan ${show(when)} is invalid: ${fault}`)
+  throw new CoordinationError('BAD_ARGUMENT', `the schedule ${show(when)} is invalid: ${fault}`)
 }
 
 /** Returns the time of a stored date that names its zone, such as `GMT`. The parser would take it for a local time. */

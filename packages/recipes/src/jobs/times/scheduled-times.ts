@@ -4,7 +4,7 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
-import { badOption, durationOption } from '@conclave/runtime'
+import { badOption, classOf, durationOption, isRecord } from '@conclave/runtime'
 import { Cron, CronDate, CronPattern } from 'croner'
 import { isDateText, zonedDateMs } from './date-text.ts'
 
@@ -44,7 +44,10 @@ export function scheduledTimes(
   const given: unknown = when
   const { everyMs } = (given ?? {}) as { readonly everyMs?: unknown }
   if (everyMs === undefined) {
-    const message = `the plan is ${show(when)}: expected a cron expression such as '0 3 * * *', or { everyMs }`
+    const kind = isRecord(given) ? classOf(given) : ''
+    // Other values of Temporal have no time zone, or are no time at all.
+    const shown = kind.startsWith('Temporal.') ? `a ${kind}` : show(when)
+    const message = `the schedule is ${shown}: expected a cron expression such as '0 3 * * *', { everyMs }, a Date, or a Temporal.Instant or ZonedDateTime`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   if (timeZone !== undefined) throw badOption('timeZone', timeZone, 'leave it out with everyMs')
@@ -118,10 +121,10 @@ function cronTimes(expression: string, timezone: string, nowMs: number): Schedul
     const reason = isKnown
       ? messageOf(error)
       : "there is no such time zone; use a name of the IANA database, such as 'Europe/Berlin'"
-    const message = `the plan ${show(expression)} in the time zone ${show(timezone)} is invalid: ${reason}`
+    const message = `the schedule ${show(expression)} in the time zone ${show(timezone)} is invalid: ${reason}`
     throw new CoordinationError('BAD_ARGUMENT', message, isKnown ? { cause: error } : {})
   }
-  const message = `the plan ${show(expression)} has no time in the future: change its day or month`
+  const message = `the schedule ${show(expression)} has no time in the future: change its day or month`
   throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
