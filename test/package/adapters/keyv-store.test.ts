@@ -132,3 +132,24 @@ test('a direct store shares values beyond 512 KiB, and a refused one removes the
   expect([await a.set('k', page + page), await b.get('k')]).toEqual([false, undefined])
   expect(errors).toMatchObject([{ code: 'LIMIT_EXCEEDED' }])
 })
+
+test.each([false, true])(
+  'a delete that times out is repeated, and spares a later set, with direct: %s',
+  async (direct) => {
+    await using group = await ensemble()
+    const { id } = group.peers.find(({ role }) => role === 'follower')!
+    const store = await storeAt(group, id, { direct, timeoutMs: 500 })
+    await Promise.all([store.set('ada', 'admin'), store.set('bob', 'admin')])
+    group.partition([id])
+    await group.advance(3_000)
+    const deletions = Promise.allSettled([store.delete('ada'), store.delete('bob')])
+    await group.advance(600)
+    expect(await deletions).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
+    group.heal()
+    await group.advance(3_000)
+    await store.set('bob', 'guest')
+    await group.advance(3_000)
+
+    expect(await store.getMany(['ada', 'bob'])).toEqual([undefined, 'guest'])
+  },
+)

@@ -1,7 +1,8 @@
 /** A Keyv store backed by an app's maps. Keyv accepts any object with the right methods, so it is not imported. */
 import type { Call, ReadOptions } from '@conclave/core'
-import { maxTtlMs, type CoordinationError } from '@conclave/core/internal'
+import { CoordinationError, maxTtlMs } from '@conclave/core/internal'
 import {
+  Invalidations,
   systemClock,
   type App,
   type DirectMap,
@@ -58,6 +59,10 @@ export class KeyvConclave {
   readonly #pending = new PendingWrites()
   /** The latest `clear()` in progress of each namespace. */
   readonly #clears = new Map<string | undefined, RunningClear>()
+  /** The deletions that follow a failed one. A direct map has its own. */
+  readonly #invalidations = new Invalidations({
+    onError: (error, work) => this.#app.reportError(error, work),
+  })
   #isKeyv6 = false
   readonly #listeners = new Set<(error: unknown) => void>()
   #current: { readonly namespace: string | undefined; readonly map: SharedMap | DirectMap }
@@ -154,10 +159,28 @@ export class KeyvConclave {
     )
   }
 
-  /** Removes a key. Returns false if it was absent. */
+  /** Removes a key. Returns false if it was absent. If it times out, the deletion follows once writes work again. */
   async delete(key: string): Promise<boolean> {
-    const map = this.#map
-    return this.#write(key, undefined, () => map.delete(key, this.#call))
+    const [map, name] = [this.#map, this.#mapName]
+    try {
+      return await this.#write(key, undefined, () => map.delete(key, this.#call))
+    } catch (error) {
+      const isDue = this.#options.direct !== true && codeOf(error) !== 'BAD_ARGUMENT'
+      if (isDue) void this.#deleteLater(name, map, key)
+      throw error
+    }
+  }
+
+  /** Repeats a failed deletion, unless a later `set` of the key replaces the old value. */
+  async #deleteLater(name: string, map: SharedMap | DirectMap, key: string): Promise<void> {
+    for (let later; (later = this.#pending.lastOf(key)) !== undefined;) {
+      const [{ status }] = await Promise.allSettled([later])
+      if (status === 'fulfilled') return
+    }
+    // Unlike a direct map, this one may have data that must not be lost.
+    const clear = (): Promise<void> =>
+      Promise.reject(new CoordinationError('LIMIT_EXCEEDED', 'too many deletions wait already'))
+    this.#invalidations.add(name, { delete: map.delete.bind(map), clear }, key)
   }
 
   /** Removes several keys. Returns false if one of them was absent. Keyv 6 gets one answer for each key. */
@@ -225,11 +248,13 @@ export class KeyvConclave {
 
   get #map(): SharedMap | DirectMap {
     const { namespace } = this
-    if (namespace !== this.#current.namespace) {
-      const name = namespace ? `${this.#name}/${namespace}` : this.#name
-      this.#current = { namespace, map: this.#open(name) }
-    }
+    if (namespace !== this.#current.namespace)
+      this.#current = { namespace, map: this.#open(this.#mapName) }
     return this.#current.map
+  }
+
+  get #mapName(): string {
+    return this.namespace ? `${this.#name}/${this.namespace}` : this.#name
   }
 }
 

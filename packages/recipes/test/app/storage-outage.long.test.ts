@@ -1,6 +1,6 @@
 /** What the calls of an app do once its session knows of an outage of the shared storage. */
 import type { Session } from 'conclave'
-import { join } from 'conclave/recipes'
+import { join, type DirectMap } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, onTestFinished, test } from 'vitest'
 
@@ -170,6 +170,35 @@ test('a direct map forgets the old value of a key whose set was refused', async 
   expect(await pages.keys()).toEqual([])
   await pages.set('/', 'newest')
   expect(await pages.get('/')).toBe('newest')
+})
+
+test.each([
+  ['delete', (pages: DirectMap) => pages.delete('/')],
+  ['clear', (pages: DirectMap) => pages.clear()],
+  ['clear of a prefix', (pages: DirectMap) => pages.clear({ prefix: '/' })],
+])('a %s of a direct map that fails in an outage ends the old value', async (_, remove) => {
+  const { group, app, begin, end } = await shop()
+  const pages = app.map('pages', { direct: true })
+  await pages.set('/', 'old')
+  begin()
+  const refusal = Promise.allSettled([remove(pages)])
+  await group.advance(100)
+  expect(await refusal).toMatchObject([{ reason: refused }])
+  expect(await pages.get('/')).toBeUndefined()
+  end()
+  await group.advance(500)
+
+  expect(await pages.keys()).toEqual([])
+})
+
+test('a clear of a direct map with a mistaken prefix removes nothing', async () => {
+  const { group, app } = await shop()
+  const pages = app.map('pages', { direct: true })
+  await pages.set('/', 'kept')
+  await expect(pages.clear({ prefix: undefined })).rejects.toMatchObject({ code: 'BAD_OPTION' })
+  await group.advance(500)
+
+  expect(await pages.get('/')).toBe('kept')
 })
 
 test('a direct map that waits to be cleared still refuses a bad key or option', async () => {

@@ -15,6 +15,7 @@ import { capacityOf, type Tables } from '../../table/table.ts'
 import { checkRead, SharedMap, type MapWriteOptions, type PrefixOptions } from '../shared-map.ts'
 import type { DirectMaps } from './direct-maps.ts'
 import { isFreed, sizeOf, type Held, type HeldValues } from './held-values.ts'
+import type { Deleting } from './invalidations.ts'
 
 /** 16 MiB, and the header that MessagePack puts before bytes or a string of that size. */
 const maxValueBytes = 16 * 1024 * 1024 + 5
@@ -48,6 +49,10 @@ export class DirectMap<T = unknown> {
   readonly #maxBytes: number
   readonly #index: SharedMap<string>
   readonly #witness: StorageWitness
+  readonly #deleting: Deleting = {
+    delete: (key, call) => this.#delete(key, call),
+    clear: (call) => this.#clear(call),
+  }
 
   /** @internal Call `app.map`. */
   constructor(
@@ -124,8 +129,20 @@ export class DirectMap<T = unknown> {
     await this.#maps.reachable(options?.signal, deadlineMs)
   }
 
-  /** Removes a key. Returns false if it was absent or had expired, and true even if no process had its value. */
+  /**
+   * Removes a key. Returns false if it was absent or had expired, and true even if no process had its value. If it
+   * rejects, the deletion follows once writes work again.
+   */
   async delete(key: string, call?: Call): Promise<boolean> {
+    checkKey(key, `map ${this.#name}`)
+    try {
+      return await this.#delete(key, call)
+    } catch (error) {
+      return this.#fail(key, error, call, false)
+    }
+  }
+
+  async #delete(key: string, call: Call | undefined): Promise<boolean> {
     const values = this.#values
     const before = values.peek(key)
     const wasPresent = await this.#index.delete(key, call)
@@ -149,9 +166,19 @@ export class DirectMap<T = unknown> {
 
   /**
    * Removes the keys that were written before the call: all, or those with `prefix`. It takes several writes, and can
-   * also remove keys that are written meanwhile.
+   * also remove keys that are written meanwhile. If it fails, the whole map is cleared once writes work again.
    */
   async clear(call?: PrefixOptions): Promise<void> {
+    try {
+      await this.#clear(call)
+    } catch (error) {
+      // A mistaken prefix must not empty the map.
+      if (codeOf(error) !== 'BAD_OPTION') this.#maps.invalidations.clear(this.#name, this.#deleting)
+      throw error
+    }
+  }
+
+  async #clear(call: PrefixOptions | undefined): Promise<void> {
     const values = this.#values
     const before = values.list(typeof call?.prefix === 'string' ? call.prefix : '')
     await this.#index.clear(call)
@@ -238,14 +265,14 @@ export class DirectMap<T = unknown> {
     throw new CoordinationError('LIMIT_EXCEEDED', message)
   }
 
-  /** Deletes the key of a failed `set`, unless a later one replaces or deletes it, and rejects with the error. */
+  /** Deletes the key of a failed write, unless a later one replaces or deletes it, and rejects with the error. */
   async #fail(
     key: string,
     error: unknown,
     options: Call | undefined,
     isOvertaken: boolean,
   ): Promise<never> {
-    if (!isOvertaken) this.#maps.invalidations.add(this.#name, this, key)
+    if (!isOvertaken) this.#maps.invalidations.add(this.#name, this.#deleting, key)
     // A read waits for the earlier writes of its key, within the caller's limits.
     if (codeOf(error) !== 'TIMEOUT')
       await this.#index.has(key, limitsOf(options)).catch(() => undefined)

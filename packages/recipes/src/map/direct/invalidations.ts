@@ -1,6 +1,6 @@
 /**
- * Deletes the keys of direct maps whose `set` has failed, because their old values are outdated. The deletions wait for the end of any
- * outage. The callers' limits and ownership do not apply: they may be why the `set` has failed, and a deletion can only cause a miss.
+ * Deletes the keys of a cache whose write has failed, because their old values are outdated. The deletions wait for the end of any
+ * outage. The callers' limits and ownership do not apply: they may be why the write has failed, and a deletion can only cause a miss.
  */
 import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -12,7 +12,8 @@ import type { DirectMapsHost } from './holders.ts'
 const maxKeyCount = 10_000
 const replaced = new Error('a later deletion of the key replaces this one')
 
-interface Deleting {
+/** The writes of a map, which begin no further invalidation if they fail. */
+export interface Deleting {
   delete(key: string, call: Call): Promise<unknown>
   clear(call: Call): Promise<void>
 }
@@ -21,7 +22,7 @@ export class Invalidations {
   readonly #host: Pick<DirectMapsHost, 'onError'>
   /** The deletions that wait, by `idOf`. */
   readonly #keys = new Map<string, AbortController>()
-  /** The maps that are being cleared, and whether another `set` has failed since that began. */
+  /** The maps that are being cleared, and whether another write has failed since that began. */
   readonly #clearing = new Map<string, { isDue: boolean }>()
   #reportedCode: string | undefined
 
@@ -41,7 +42,7 @@ export class Invalidations {
   add(name: string, map: Deleting, key: string): void {
     const id = idOf(name, key)
     const earlier = this.#keys.get(id)
-    if (earlier === undefined && this.#keys.size >= maxKeyCount) return this.#clear(name, map)
+    if (earlier === undefined && this.#keys.size >= maxKeyCount) return this.clear(name, map)
     earlier?.abort(replaced)
     const own = new AbortController()
     this.#keys.set(id, own)
@@ -53,7 +54,7 @@ export class Invalidations {
       .finally(() => this.#keys.get(id) === own && this.#keys.delete(id))
   }
 
-  #clear(name: string, map: Deleting): void {
+  clear(name: string, map: Deleting): void {
     const running = this.#clearing.get(name)
     if (running !== undefined) return void (running.isDue = true)
     const state = { isDue: true }
@@ -75,7 +76,7 @@ export class Invalidations {
     const code = codeOf(cause) ?? 'ABORTED'
     if (isEnding(cause) || code === this.#reportedCode) return
     this.#reportedCode = code
-    const message = `map ${name} may still have the old value of a key whose set has failed: ${messageOf(cause)}`
+    const message = `map ${name} may still have the old value of a key whose write has failed: ${messageOf(cause)}`
     this.#host.onError(new CoordinationError(code, message, { cause }), `map ${name}`)
   }
 }
