@@ -39,8 +39,8 @@ export interface Capacity {
   readonly maxBytes: number
   /** True if a full table evicts entries instead of rejecting the write. */
   readonly evicts?: boolean
-  /** Tells which entries a full table evicts first, and even without `evicts`. */
-  readonly isExpendable?: ((entry: Entry) => boolean) | undefined
+  /** Ranks an entry. A full table evicts the highest ranks first, and those above 0 even without `evicts`. */
+  readonly expendability?: ((entry: Entry) => number) | undefined
 }
 
 /** How much must be evicted for a batch to fit. */
@@ -267,11 +267,11 @@ export class WriteSet<Call extends Caller> {
     const createdCount = bucket ? (this.#createdCounts.get(bucket) ?? 0) + step.keyCount : 0
     if (adds !== undefined) {
       const { size, bucketAt, lacksExpendable = false } = this.#reading
-      const { maxKeys, maxBytes, evicts = false, isExpendable } = adds.capacity
+      const { maxKeys, maxBytes, evicts = false, expendability } = adds.capacity
       const excessKeys = step.keyCount > 0 ? size().keyCount + growth.keyCount - maxKeys : 0
       const needsBytes = adds.isSmall === true ? step.keyCount > 0 : step.bytes > 0
       const excessBytes = needsBytes ? size().bytes + growth.bytes - maxBytes : 0
-      if (evicts || (isExpendable !== undefined && !lacksExpendable))
+      if (evicts || (expendability !== undefined && !lacksExpendable))
         this.#checkFitsAlone(sizeOf(path, data, 1).bytes, maxBytes)
       else if (excessKeys > 0) throw this.#refusal(`${maxKeys} keys (maxKeys)`)
       else if (excessBytes > 0) throw this.#refusal(`${maxBytes} bytes (maxBytes)`)

@@ -342,11 +342,11 @@ export class SharedMap<T = unknown> {
     return table.write(what, key, update, options)
   }
 
-  /** @internal Makes this object's writes to a full map evict such values first, even without `evict`. */
-  expend(isExpendable: (value: T) => boolean): void {
+  /** @internal Makes this object's writes to a full map evict the values of the highest rank first, and those above 0 even without `evict`. */
+  expend(rankOf: (value: T) => number): void {
     this.#capacity = {
       ...this.#capacity,
-      isExpendable: ({ payload }) => isExpendable(unpackValue(payload) as T),
+      expendability: ({ payload }) => rankOf(unpackValue(payload) as T),
     }
   }
 

@@ -128,7 +128,7 @@ export class Batch {
         if (await this.#maybeMakeRoom(session, writeSet)) continue
       }
       const isSpent = writeSet.shortfall !== undefined && this.#victims.size < maxVictims
-      if (isSpent && capacity.isExpendable !== undefined)
+      if (isSpent && capacity.expendability !== undefined)
         writeSet = new WriteSet(name, pending, { ...reading, lacksExpendable: true }, time)
       // Nothing is left to evict, and this is the only key. So the table is empty, whatever size was read.
       if (writeSet.shortfall?.spared.length === 1) {
@@ -156,9 +156,10 @@ export class Batch {
   async #maybeEvict(session: Session, shortfall: Shortfall): Promise<boolean> {
     const maxCount = maxVictims - this.#victims.size
     const { evictor, chunkSize, clock } = this.#reader
-    const { evicts, isExpendable } = capacityOf(this.pending)
-    const preference = isExpendable && {
-      accepts: (entry: Entry) => entry.expiresMs <= clock.provenMs || isExpendable(entry),
+    const { evicts, expendability } = capacityOf(this.pending)
+    const preference = expendability && {
+      rankOf: (entry: Entry) =>
+        entry.expiresMs <= clock.provenMs ? Infinity : expendability(entry),
       isBinding: evicts !== true,
     }
     // With full memory, there is no room for the garbage of a full sample of large values.
@@ -314,7 +315,7 @@ function onlyEvictingAdditions(pending: MutationsByPath): boolean {
 /** Returns the lowest limits of these changes, and what any of them may evict. */
 function capacityOf(pending: MutationsByPath): Capacity {
   let [maxKeys, maxBytes, evicts] = [Infinity, Infinity, false]
-  let isExpendable: Capacity['isExpendable']
+  let expendability: Capacity['expendability']
   for (const ofKey of pending.values()) {
     for (const { change } of ofKey) {
       if (change.adds === undefined) continue
@@ -322,8 +323,8 @@ function capacityOf(pending: MutationsByPath): Capacity {
       maxKeys = Math.min(maxKeys, capacity.maxKeys)
       maxBytes = Math.min(maxBytes, capacity.maxBytes)
       evicts ||= capacity.evicts === true
-      isExpendable ??= capacity.isExpendable
+      expendability ??= capacity.expendability
     }
   }
-  return { maxKeys, maxBytes, evicts, isExpendable }
+  return { maxKeys, maxBytes, evicts, expendability }
 }

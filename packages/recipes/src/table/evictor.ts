@@ -32,15 +32,15 @@ export interface Victim {
 interface Sampled extends Victim {
   readonly expiresMs: number
   readonly mzxid: number
-  readonly isPreferred: boolean
+  readonly rank: number
 }
 
 /** How many entries are ranked together, and how many of them are read at once. */
 interface Sampling {
   readonly sampleSize: number
   readonly chunkSize: number
-  /** Selects the entries that go before all others. If it is binding, no others are evicted. */
-  readonly preference?: { accepts(entry: Entry): boolean; readonly isBinding: boolean } | undefined
+  /** Entries with a rank above 0 go before all others, the highest rank first. If it is binding, no others are evicted. */
+  readonly preference?: { rankOf(entry: Entry): number; readonly isBinding: boolean } | undefined
 }
 
 export class Evictor {
@@ -101,7 +101,8 @@ export class Evictor {
     for (let count = 1; ; count += 1) {
       const sample = await this.#sample(session, spared, sampling)
       if (preference === undefined) return candidatesOf(sample, neededCount, sampleSize)
-      const preferred = sample.filter(({ isPreferred }) => isPreferred)
+      const topRank = sample.reduce((top, { rank }) => Math.max(top, rank), 0)
+      const preferred = topRank > 0 ? sample.filter(({ rank }) => rank === topRank) : []
       const mayContinue =
         this.#hadPreferred && count < maxSampleCount && sample.length >= sampleSize
       if (preferred.length === 0 && mayContinue) continue
@@ -129,7 +130,7 @@ export class Evictor {
       }
       for (const found of await this.#cursor.next(session, chunkSize)) {
         if (spared.has(found.path)) continue
-        sample.set(found.path, sampledOf(found, preference?.accepts(found.entry) === true))
+        sample.set(found.path, sampledOf(found, preference?.rankOf(found.entry) ?? 0))
       }
     }
     return [...sample.values()]
@@ -162,15 +163,12 @@ function candidatesOf(
   return new Map(first.map((victim) => [victim.path, victim]))
 }
 
-function sampledOf(
-  { path, znode, entry: { writtenMs, expiresMs } }: Found,
-  isPreferred: boolean,
-): Sampled {
+function sampledOf({ path, znode, entry: { writtenMs, expiresMs } }: Found, rank: number): Sampled {
   const apply: Victim['change']['apply'] = (entry) => ({
     entry: entry?.writtenMs === writtenMs ? undefined : entry,
     result: undefined,
   })
   const { bytes } = sizeOf(path, znode.data, 1)
   const { mzxid } = znode.stat
-  return { path, bytes, expiresMs, mzxid, isPreferred, change: { isStrict: false, apply } }
+  return { path, bytes, expiresMs, mzxid, rank, change: { isStrict: false, apply } }
 }

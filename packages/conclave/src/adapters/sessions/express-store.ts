@@ -62,6 +62,7 @@ interface Loaded {
 /** The part of express-session's `Store` class that this adapter uses. */
 interface ExpressStore {
   createSession(request: unknown, data: object): object
+  regenerate(request: { readonly session: Session }, done: Callback): void
 }
 
 /**
@@ -82,6 +83,7 @@ export function expressSessionStore<Store extends object>(
   const sessions = new Sessions('expressSessionStore', app, name, options)
   const store = new (Base as new () => Store & ExpressStore)()
   const createSession = store.createSession.bind(store)
+  const regenerate = store.regenerate.bind(store)
   checkHostVersion('express-session')
   const local = localSessionsOf(app, sessions, options)
   const loaded = new WeakMap<object, Loaded | undefined>()
@@ -95,6 +97,12 @@ export function expressSessionStore<Store extends object>(
       loaded.set(session, loaded.get(data))
       responses.track(session)
       return session
+    },
+    regenerate(request: { readonly session: Session }, done: Callback): void {
+      regenerate(request, (error) => {
+        sessions.firstSaves?.exempt(request.session)
+        done(error)
+      })
     },
     destroy: (id: string, done?: Callback) =>
       answer(responses.whileDestroying(id, writer.remove(id)), done),

@@ -165,6 +165,7 @@ export class LocalSessions {
       }
       const entry = view.decode(znode)
       if (znode === undefined || entry === undefined) continue
+      this.#sessions.noteUse(id, entry.value)
       const { mzxid } = znode.stat
       const last = this.#copies.get(id)
       if (last?.source?.mzxid === mzxid) return Object.assign(last, { currentMs })

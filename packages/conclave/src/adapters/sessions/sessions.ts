@@ -25,6 +25,7 @@ import {
   type Session,
 } from './session-format.ts'
 import { mapOptionsOf, optionKeys, type SessionStoreOptions } from './session-options.ts'
+import { FirstSaves, isUnused, withoutMark } from './unused-sessions.ts'
 
 const dayMs = 86_400_000
 /**
@@ -69,6 +70,8 @@ interface Revised {
 export class Sessions {
   /** False with `disableTouch`. */
   readonly touches: boolean
+  /** Absent with `isLoggedIn`, which alone decides what a full store may end. */
+  readonly firstSaves: FirstSaves | undefined
   readonly #app: App
   readonly #name: string
   readonly #map: SharedMap<string>
@@ -79,6 +82,8 @@ export class Sessions {
   readonly #pending = new PendingWrites()
   /** The ids with a renewal in the background. The app's write queue bounds the size of this set. */
   readonly #renewing = new Set<string>()
+  /** The same for the ids whose first use is being stored. */
+  readonly #firstUses = new Set<string>()
 
   /** `what` names the public function, for error messages. */
   constructor(what: string, app: App, name: string, options: SessionStoreOptions = {}) {
@@ -95,6 +100,7 @@ export class Sessions {
     this.#ttlMs = ofMap.ttlMs === Infinity ? 10_000 * dayMs : (ofMap.ttlMs ?? dayMs)
     this.touches = !flagOption(disableTouch, 'disableTouch')
     this.#hashesKeys = flagOption(hashKeys, 'hashKeys')
+    this.firstSaves = isLoggedIn === undefined ? new FirstSaves() : undefined
     this.#protectLogins(isLoggedIn === undefined ? hasData : isLoggedIn)
   }
 
@@ -119,7 +125,7 @@ export class Sessions {
     return this.#map.view(maxStaleMs)
   }
 
-  /** Lets a full store end the sessions of visitors to make room. */
+  /** Lets a full store make room: it ends the sessions of visitors, and then those that were never used. */
   #protectLogins(isLoggedIn: (session: Session) => unknown): void {
     if (typeof isLoggedIn !== 'function') {
       const advice = 'expected a function, such as (session) => session.user !== undefined'
@@ -127,10 +133,11 @@ export class Sessions {
     }
     this.#map.expend((text) => {
       try {
-        return !isLoggedIn(JSON.parse(text) as Session)
+        if (!isLoggedIn(JSON.parse(text) as Session)) return 2
+        return this.firstSaves !== undefined && isUnused(text) ? 1 : 0
       } catch {
         // A session that cannot be judged may have a user. Its own requests report the error.
-        return false
+        return 0
       }
     })
   }
@@ -140,7 +147,7 @@ export class Sessions {
     if (isDigest(id) || this.#pending.lastOf(id) !== undefined) return undefined
     try {
       const found = this.#map.knownExpiring(this.#hashesKeys ? digestOf(id) : id)
-      return found && foundOf(id, found)
+      return found && this.#use(id, found)
     } catch {
       // `read` passes the error to the callback.
       return undefined
@@ -151,10 +158,26 @@ export class Sessions {
     return this.#pending.after(id, async () => {
       for (const key of this.keysOf(id)) {
         const found = await this.#map.getExpiring(key, this.#call)
-        if (found) return foundOf(id, found)
+        if (found) return this.#use(id, found)
       }
       return undefined
     })
+  }
+
+  #use(id: string, { value, expiresMs }: { value: string; expiresMs: number }): Found {
+    this.noteUse(id, value)
+    return { session: parseSession(value, id), expiresMs, text: value }
+  }
+
+  /** Stores in the background that a session with this text has been used. A later read repeats a write that fails. */
+  noteUse(id: string, text: string): void {
+    if (!isUnused(text) || this.#firstUses.has(id)) return
+    this.#firstUses.add(id)
+    const decide = ({ text, leftMs }: Stored): Decision =>
+      isUnused(text) && leftMs > 0 ? { value: withoutMark(text), ttlMs: leftMs } : 'keep'
+    void this.#attempt(id, decide, 'local', true)
+      .catch(this.onRenewalFailed)
+      .finally(() => this.#firstUses.delete(id))
   }
 
   /**
@@ -168,7 +191,8 @@ export class Sessions {
       const message = `${this.#name} got a digest as the id of a session: only destroy accepts that`
       throw new CoordinationError('BAD_ARGUMENT', message)
     }
-    const next = { value: storedText(text, key, id), ttlMs }
+    const stored = storedText(text, key, id)
+    const next = { value: this.firstSaves?.textOf(session, stored) ?? stored, ttlMs }
     const [expiresMs] = await Promise.all([
       this.#map.revise(key, (_, nowMs) => ({ next, result: nowMs + ttlMs }), {
         ...this.#call,
@@ -349,10 +373,6 @@ export class Sessions {
     const results = await Promise.all(this.keysOf(id).map(at))
     return results.find(({ isDone }) => isDone) ?? { isDone: false, nowMs: results[0]?.nowMs ?? 0 }
   }
-}
-
-function foundOf(id: string, { value, expiresMs }: { value: string; expiresMs: number }): Found {
-  return { session: parseSession(value, id), expiresMs, text: value }
 }
 
 function slackMsOf(ttlMs: number): number {

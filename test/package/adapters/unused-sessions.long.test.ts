@@ -1,0 +1,113 @@
+/** A full store of sessions without options, behind each framework. Crawlers get a CSRF secret, and never come back. */
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { fastifyCookie } from '@fastify/cookie'
+import fastifySession from '@fastify/session'
+import { join, type App } from 'conclave/recipes'
+import { expressSessionStore, fastifySessionStore, type SessionStoreOptions } from 'conclave/stores'
+import { ensemble } from 'conclave/testing'
+import express from 'express'
+import session from 'express-session'
+import fastify from 'fastify'
+import { describe, expect, onTestFinished, test } from 'vitest'
+
+const secret = 'only for this test, and long enough'
+const host = '127.0.0.1'
+
+/** `/NAME` stores that name in the session, `/regenerate` does so in a new one, and `/` returns it. Returns the port. */
+type Serve = (app: App, options: SessionStoreOptions) => Promise<number>
+
+const onExpress: Serve = async (app, options) => {
+  const store = expressSessionStore(session, app, 'sessions', options)
+  const server = express()
+    .use(session({ store, secret, resave: false, saveUninitialized: false }))
+    .get('/', (request, response) => response.send(Reflect.get(request.session, 'name') ?? ''))
+    .get('/empty', (request, response) => request.session.save(() => response.end()))
+    .get('/regenerate', (request, response) =>
+      request.session.regenerate(() => {
+        Object.assign(request.session, { name: 'regenerate' })
+        response.end()
+      }),
+    )
+    .get('/:name', (request, response) => {
+      Object.assign(request.session, request.params)
+      response.end()
+    })
+    .listen(0, host)
+  await once(server, 'listening')
+  onTestFinished(() => void server.close().closeAllConnections())
+  return (server.address() as AddressInfo).port
+}
+
+const onFastify: Serve = async (app, options) => {
+  const server = fastify({ forceCloseConnections: true })
+  const store = fastifySessionStore(app, 'sessions', options)
+  await server.register(fastifyCookie)
+  const cookie = { secure: false }
+  await server.register(fastifySession, { store, secret, cookie, saveUninitialized: false })
+  server.get('/', (request) => (Reflect.get(request.session, 'name') as string | undefined) ?? '')
+  server.get('/empty', (request) => request.session.save().then(() => ''))
+  server.get('/regenerate', (request) =>
+    Object.assign(request.session, { name: 'regenerate' })
+      .regenerate(['name'])
+      .then(() => ''),
+  )
+  server.get('/:name', (request) => (Object.assign(request.session, request.params), ''))
+  await server.listen({ port: 0, host })
+  onTestFinished(() => server.close())
+  return (server.server.address() as AddressInfo).port
+}
+
+describe.each([
+  ['Express', onExpress, {}],
+  ['Express with local reads', onExpress, { read: 'local' }],
+  ['Fastify', onFastify, { hashKeys: true }],
+] as const)('%s', (_, serve, options) => {
+  async function shop(more?: SessionStoreOptions) {
+    const group = await ensemble({ peers: 1 })
+    onTestFinished(() => group.close())
+    const app = await join(group.peer(1), '/shop', { clock: group.clock })
+    const port = await serve(app, { ...options, ...more, maxKeys: 20 })
+    /** Makes a first request. Returns a function that reads the name in its session. */
+    const visit = async (path: string): Promise<() => Promise<string>> => {
+      const first = await fetch(`http://${host}:${port}/${path}`)
+      await first.text()
+      await group.advance(10)
+      const headers = { cookie: first.headers.get('set-cookie')?.split(';')[0] ?? '' }
+      return async () => (await fetch(`http://${host}:${port}/`, { headers })).text()
+    }
+    const crawl = async (path: string): Promise<void> => {
+      for (let count = 0; count < 30; count += 1) await visit(path)
+    }
+    return { visit, crawl }
+  }
+
+  test('crawlers end the oldest unused sessions, and none that was read once or regenerated', async () => {
+    const { visit, crawl } = await shop()
+    const [unused, used] = [await visit('bot'), await visit('ada')]
+    const regenerated = await visit('regenerate')
+    expect(await used()).toBe('ada')
+    await crawl('bot')
+    const late = await visit('grace')
+    await visit('bot')
+
+    const names = await Promise.all([unused, used, regenerated, late].map((read) => read()))
+    expect(names).toEqual(['', 'ada', 'regenerate', 'grace'])
+  })
+
+  test('sessions without data end before an unused one', async () => {
+    const { visit, crawl } = await shop()
+    const unused = await visit('ada')
+    await crawl('empty')
+
+    expect(await unused()).toBe('ada')
+  })
+
+  test('an unused session that isLoggedIn accepts stays', async () => {
+    const { visit, crawl } = await shop({ isLoggedIn: ({ name }) => name === 'ada' })
+    const unused = await visit('ada')
+    await crawl('bot')
+
+    expect(await unused()).toBe('ada')
+  })
+})
