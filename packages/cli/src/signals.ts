@@ -17,10 +17,8 @@ export interface Termination {
 }
 
 export function listenForTermination(): Termination {
-  let ask: (signal: string) => void
-  let force: (code: number) => void
-  const asked = new Promise<string>((resolve) => (ask = resolve))
-  const forced = new Promise<number>((resolve) => (force = resolve))
+  const { promise: asked, resolve: ask } = Promise.withResolvers<string>()
+  const { promise: forced, resolve: force } = Promise.withResolvers<number>()
   let count = 0
   for (const [signal, code] of codes) {
     process.on(signal, () => {

@@ -35,7 +35,7 @@ const onExpress: Serve = async (app, options) => {
     })
     .listen(0, host)
   await once(server, 'listening')
-  onTestFinished(() => void server.close().closeAllConnections())
+  onTestFinished(() => server.close().closeAllConnections())
   return (server.address() as AddressInfo).port
 }
 
@@ -65,8 +65,8 @@ describe.each([
 ] as const)('%s', (_, serve, options) => {
   async function shop(more?: SessionStoreOptions) {
     const group = await ensemble({ peers: 1 })
-    onTestFinished(() => group.close())
     const app = await join(group.peer(1), '/shop', { clock: group.clock })
+    onTestFinished(() => app.close().then(() => group.close()))
     const port = await serve(app, { ...options, ...more, maxKeys: 20 })
     /** Makes a first request. Returns a function that reads the name in its session. */
     const visit = async (path: string): Promise<() => Promise<string>> => {

@@ -163,8 +163,8 @@ export class HttpServers {
     this.#follow(server)
   }
 
-  readonly #onAccepted = ({ socket }: { readonly socket: Socket & { server?: Server } }): void => {
-    if (socket.server !== undefined) this.#onUsed(this.#connectionOf(socket, socket.server))
+  readonly #onAccepted = ({ socket }: { readonly socket: Socket }): void => {
+    if (socket.server) this.#onUsed(this.#connectionOf(socket, socket.server))
   }
 
   /** Also finds TLS sockets, and the connections that were accepted before `join`. */

@@ -34,7 +34,6 @@ const frameworks: Record<string, Start> = {
     }
     @Module({ imports: [ConclaveModule.forRoot(optionsOf(group))], providers: [Database] })
     class Root {}
-    // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
     const nest = await NestFactory.createApplicationContext(Root, { logger: false })
     return [nest.get(App), () => nest.close()]
   },

@@ -17,7 +17,6 @@ function startNest(group: TestEnsemble, providers: Provider[]): Promise<INestApp
   const conclave = ConclaveModule.forRoot({ path: '/shop', source: group.peer(1), join })
   @Module({ imports: [conclave], providers })
   class Root {}
-  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
   return NestFactory.createApplicationContext(Root, { logger: false, abortOnError: false })
 }
 

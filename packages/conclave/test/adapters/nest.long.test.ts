@@ -32,7 +32,6 @@ async function startNest({
   class Root {}
   const quiet = { logger: false, abortOnError: false } as const
   // NestJS declares its options as a class, and takes any object.
-  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
   const nest = await NestFactory.createApplicationContext(Root, quiet)
   onTestFinished(() => nest.close())
   return nest

@@ -68,7 +68,6 @@ describe('shutdownSignal', () => {
   test('aborts before NestJS waits for its requests', async () => {
     const source = await openPeer(await standalone())
     const root = ConclaveModule.forRoot({ path: '/shop', source })
-    // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
     const nest = await NestFactory.create(root, { logger: false })
     nest.use((_: unknown, response: ServerResponse) => stream(nest.get(App), response))
     await nest.listen(0, '127.0.0.1')

@@ -17,7 +17,6 @@ test('applications of Fastify and NestJS form an ensemble, and leave it at their
   const root = ConclaveModule.forRoot({ path: '/billing', peer: second })
   const quiet = { logger: false, abortOnError: false } as const
   // NestJS declares its options as a class, and takes any object.
-  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
   const nest = await NestFactory.createApplicationContext(root, quiet)
   onTestFinished(() => nest.close())
   const [staying] = await replicas.add(1)

@@ -35,8 +35,7 @@ export class Entry {
   /** Enters the lock after earlier nested calls have left. Rejects when `signal` aborts, or the lock is lost. */
   async enter(signal: Abortable): Promise<Held> {
     const earlier = this.#left
-    let leave = (): void => undefined
-    const left = new Promise<void>((resolve) => (leave = resolve))
+    const { promise: left, resolve: leave } = Promise.withResolvers<void>()
     this.#left = earlier.then(() => left)
     const either = link(this.held.ending, signal)
     try {

@@ -172,8 +172,7 @@ export class Limiter {
     const { waitQueues } = this.#counts
     // The waiters of a key form a chain of promises. Each resolves with the quota that it expects to leave over.
     const previousWaiter = waitQueues.get(key) ?? Promise.resolve(0)
-    let releaseNext: (remaining: number | Promise<number>) => void = () => undefined
-    const own = new Promise<number>((resolve) => (releaseNext = resolve))
+    const { promise: own, resolve: releaseNext } = Promise.withResolvers<number>()
     waitQueues.set(key, own)
     void own.then(() => waitQueues.get(key) === own && waitQueues.delete(key))
     const what = `wait of ${this.#name}`

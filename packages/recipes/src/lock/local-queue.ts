@@ -122,8 +122,7 @@ export class LocalQueue {
     if (czxid <= this.#lastCzxid) return noPosition
     this.#lastCzxid = czxid
     const waiting = (this.#waiting ??= new Set())
-    let wake = (): void => undefined
-    const reached = new Promise<void>((resolve) => (wake = resolve))
+    const { promise: reached, resolve: wake } = Promise.withResolvers<void>()
     waiting.add(wake)
     if (waiting.size === 1) wake()
     const pass = (): void => {

@@ -80,7 +80,6 @@ export interface QueueJob<Data = unknown> extends Owner {
   /** Publishes a value of at most 1,024 bytes for `get` and `list`. It is stored within about a second. */
   readonly progress: (value: unknown) => void
   /** Replaces the data for later attempts. Rejects if this attempt no longer owns the job. */
-  // oxlint-disable-next-line typescript/no-invalid-void-type -- As a method it keeps `Data` covariant.
   update(this: void, data: Data): Promise<void>
   /** Returns an error to throw, which fails the job without a retry. */
   readonly fatal: (cause: unknown) => Error

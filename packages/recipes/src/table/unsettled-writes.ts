@@ -17,8 +17,7 @@ export class UnsettledWrite implements Listed<UnsettledWrite> {
   /** Resolves when this write and all earlier ones of its key have settled. */
   get settled(): Promise<unknown> {
     if (this.#waiters !== undefined) return this.#waiters.promise
-    let resolve: (after: unknown) => void = () => undefined
-    const promise = new Promise((own) => (resolve = own))
+    const { promise, resolve } = Promise.withResolvers()
     this.#waiters = { promise, resolve }
     return promise
   }

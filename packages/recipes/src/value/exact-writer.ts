@@ -124,8 +124,7 @@ export class ExactWriter {
    */
   async inTurn<T>(signal: AbortSignal, task: () => Promise<T>): Promise<T> {
     const earlier = this.#last
-    let onEnd = (): void => undefined
-    const own = new Promise<void>((resolve) => (onEnd = resolve))
+    const { promise: own, resolve: onEnd } = Promise.withResolvers<void>()
     // If this call is cancelled while it waits, the next one must still wait for the earlier ones.
     this.#last = earlier.then(() => own)
     try {

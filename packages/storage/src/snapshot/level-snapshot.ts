@@ -209,8 +209,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
 
   openDataReader(): DataReader {
     const database = this.#database
-    let close!: () => void
-    const closed = new Promise<void>((resolve) => (close = resolve))
+    const { promise: closed, resolve: close } = Promise.withResolvers<void>()
     this.#dataReader = { closed, close }
     return { read: (path) => znodeIn(database, path)?.data ?? null, close }
   }

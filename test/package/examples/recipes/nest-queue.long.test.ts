@@ -25,7 +25,6 @@ test('a provider sends the mails that the injected app has added', async () => {
   const options = { path: '/shop', source: group.peer(1), join: { clock: group.clock } }
   @Module({ imports: [ConclaveModule.forRoot(options)], providers: [Mailer] })
   class Root {}
-  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
   const nest = await NestFactory.createApplicationContext(Root, { logger: false })
   await nest.get(App).queue<string>('mails').add('ada@example.com')
   await group.advance(1_000)

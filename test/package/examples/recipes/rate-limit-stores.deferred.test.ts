@@ -185,7 +185,6 @@ test('two servers share the limits and the blocks of @nestjs/throttler', async (
       providers: [{ provide: APP_GUARD, useClass: ThrottlerGuard }],
     })
     class Shop {}
-    // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- Nest declares its options as a class.
     const service = await NestFactory.create(Shop, { logger: false, abortOnError: false })
     services.push(service)
     return `${urlOf((await service.listen(0, '127.0.0.1')) as Server)}/search`

@@ -68,7 +68,6 @@ export const rateLimitServers = {
         providers: [{ provide: APP_GUARD, useClass: ThrottlerGuard }],
       })
       class Shop {}
-      // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- Nest declares its options as a class.
       const service = await NestFactory.create(Shop, { logger: false })
       await service.init()
       server.use(`/${kind}`, service.getHttpAdapter().getInstance() as typeof server)

@@ -143,8 +143,7 @@ export class Link {
     this.#carrier = carrier instanceof DirectChannels ? this.#listenTo(carrier) : carrier
     this.hasParser = hasParser
     this.#listener = listener
-    let onStarted = (): void => undefined
-    const started = new Promise<void>((resolve) => (onStarted = resolve))
+    const { promise: started, resolve: onStarted } = Promise.withResolvers<void>()
     this.#work = app.eachSessionOfAdapter(`adapter ${name}`, (session, signal) =>
       this.#run(session, signal, onStarted),
     )

@@ -106,8 +106,7 @@ export class ServerHub implements LinkListener {
 
   /** Makes `close` wait until the returned function is called. */
   hold(): () => void {
-    let resolve = (): void => undefined
-    const hold = new Promise<void>((given) => (resolve = given))
+    const { promise: hold, resolve } = Promise.withResolvers<void>()
     this.#holds.add(hold)
     return () => {
       this.#holds.delete(hold)

@@ -57,8 +57,7 @@ export class PostgresPasswords {
     const waitMs = this.#previous.has(server) ? laterWaitMs : firstWaitMs
     // A late answer serves the next connection, so a source that is always slow works too.
     const kept = asked.then((password) => void this.#previous.set(server, password))
-    let giveUp: (error: Error) => void = () => undefined
-    const givenUp = new Promise<never>((_, reject) => (giveUp = reject))
+    const { promise: givenUp, reject: giveUp } = Promise.withResolvers<never>()
     const cancelTimer = machineClock.after(waitMs, () =>
       giveUp(new Error(`no answer within ${waitMs / 1_000} s`)),
     )

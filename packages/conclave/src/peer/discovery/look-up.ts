@@ -99,8 +99,7 @@ async function callDiscover(
   discover: () => unknown,
   signal: AbortSignal,
 ): Promise<MemberAddress[]> {
-  let giveUp: (error: Error) => void = () => undefined
-  const givenUp = new Promise<never>((_, reject) => (giveUp = reject))
+  const { promise: givenUp, reject: giveUp } = Promise.withResolvers<never>()
   const cancel = machineClock.after(functionDeadlineMs, () =>
     giveUp(new Error(`no answer within ${String(functionDeadlineMs)} ms`)),
   )

@@ -101,8 +101,7 @@ export class SnapshotRepair {
   }
 
   #beginRebuild(): void {
-    let end!: () => void
-    const ended = new Promise<void>((resolve) => (end = resolve))
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>()
     this.#become({ type: 'rebuilding', ended, end })
     this.#onEvent({ type: 'snapshot-corrupted' })
   }

@@ -319,8 +319,7 @@ export class QueueWorker implements Participant {
   /** Lets the grace period of a shutdown wait until the last end is stored. */
   #beginBusy(): void {
     if (this.#busy !== undefined) return
-    let end = (): void => undefined
-    const ended = new Promise<void>((resolve) => (end = resolve))
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>()
     this.#busy = { ended, end }
     void this.#dependencies.grace.duringRun(this.#state.what, () => ended)
   }

@@ -92,7 +92,6 @@ const withNest: Service = async (backend) => {
     providers: [{ provide: APP_GUARD, useClass: ThrottlerGuard }],
   })
   class Shop {}
-  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- Nest declares its options as a class.
   const service = await NestFactory.create(Shop, { logger: ['error'] })
   await service.init()
   return service.getHttpAdapter().getInstance() as RequestListener
