@@ -298,7 +298,7 @@ export {
   type Role,
   maxFailureLength,
 } from './step/messages.ts'
-export { protocolVersion } from './step/messages.ts'
+export { oldestProtocolVersion, protocolVersion } from './step/messages.ts'
 export { PageError, type Page, type PageCodec, type PageDraft } from './state/page.ts'
 export { NumberColumn } from './number-column.ts'
 export { noPage, samePageEnd, type PageEnd } from './zxid.ts'

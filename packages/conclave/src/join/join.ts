@@ -5,9 +5,12 @@
 import type { AclLine, Call, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import {
+  Deadline,
   join as joinSource,
   joinKeys,
   openerOf,
+  orAborted,
+  systemClock,
   type App,
   type AppOptions,
   type OpeningOptions,
@@ -254,10 +257,21 @@ function joinThrough(
   }
   // Apps with a clock of their own are the replicas of a test, not a reloaded program.
   const known = others.clock === undefined ? origin : { ...origin, source: undefined }
-  if (acl === undefined) return joinSource(open, path, others, known)
-  const lines = defaultAclOf(acl)
-  const protectedOpen: Opener = async (given) => withDefaultAcl(await open(given), lines)
-  return joinSource(protectedOpen, path, others, known)
+  const lines = acl === undefined ? undefined : defaultAclOf(acl)
+  const openForApp: Opener = async (given) => {
+    const session = await withCommonVersion(await open(given), given)
+    return lines === undefined ? session : withDefaultAcl(session, lines)
+  }
+  return joinSource(openForApp, path, others, known)
+}
+
+/** The app's first write must already know which values all members can read. */
+function withCommonVersion(session: Session, call: Call): Session | Promise<Session> {
+  const learning = session.learnCommonVersion?.()
+  if (learning === undefined) return session
+  return prepared(session, call, (limits) =>
+    new Deadline(limits, systemClock, 'join()').during((signal) => orAborted(learning, signal)),
+  )
 }
 
 function anyOf(...signals: readonly (AbortSignal | undefined)[]): AbortSignal | undefined {

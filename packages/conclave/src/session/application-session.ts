@@ -93,6 +93,14 @@ export class ApplicationSession implements Session {
     return this.#backend.life.state
   }
 
+  get commonVersion(): number | undefined {
+    return this.#backend.commonVersion
+  }
+
+  learnCommonVersion(): Promise<void> | undefined {
+    return this.#backend.learnCommonVersion?.()
+  }
+
   get storageTrouble(): StorageTrouble | undefined {
     return this.#backend.storageTrouble
   }

@@ -83,6 +83,8 @@ export interface SessionBackend {
   readonly limits: Limits
   readonly life: SessionLife
   readonly storageTrouble?: StorageTrouble | undefined
+  readonly commonVersion?: number | undefined
+  learnCommonVersion?(): Promise<void>
   readonly unordered: UnorderedReads
   readonly runsBatches: boolean
   readonly locks: LockLine

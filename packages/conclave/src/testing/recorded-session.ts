@@ -53,6 +53,10 @@ export class RecordedSession implements SessionBackend {
     this.#recorder = recorder
   }
 
+  get commonVersion(): number | undefined {
+    return this.local.commonVersion
+  }
+
   get storageTrouble(): StorageTrouble | undefined {
     return this.local.storageTrouble
   }

@@ -303,6 +303,10 @@ export interface Session extends AsyncDisposable {
   readonly locks?: LockLine | undefined
   /** @internal Set while commits wait for the shared storage. It stays available after the session has ended. */
   readonly storageTrouble?: StorageTrouble | undefined
+  /** @internal The lowest version of the protocol among the ensemble's members; `undefined` if the server has not told it. */
+  readonly commonVersion?: number | undefined
+  /** @internal Asks a remote server for `commonVersion` now, and not at the next heartbeat. Returns `undefined` for a local session. */
+  learnCommonVersion?(): Promise<void> | undefined
   /**
    * @internal Marks the session as used by a running callback, until the returned function is called. Meanwhile the
    * peer's `close()` aborts `certain()`, but does not end the session.

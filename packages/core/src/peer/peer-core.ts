@@ -385,6 +385,11 @@ export class PeerCore {
     else this.#zab.close()
   }
 
+  /** As in `view`, without its allocation. */
+  get configuration(): Configuration | null {
+    return this.#state.configurations.inForce
+  }
+
   get storageTrouble(): StorageTrouble | undefined {
     return this.#archiver?.outage?.trouble
   }

@@ -17,8 +17,10 @@ import type { LockMessage } from './lock-messages.ts'
 import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 
-/** The version of the protocol that these messages make up. */
-export const protocolVersion = 11
+/** The version of the protocol that these messages make up. It also rises with the formats that a peer's apps can read. */
+export const protocolVersion = 12
+/** The version of 0.12.0, which tells its clients no version. */
+export const oldestProtocolVersion = 11
 
 /** The role that a peer reports to others. */
 export type Role = 'looking' | 'leader' | 'follower' | 'observer'

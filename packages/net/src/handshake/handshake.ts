@@ -26,6 +26,7 @@
 import {
   assert,
   isBoundToOther,
+  oldestProtocolVersion,
   protocolVersion,
   type EnsembleId,
   type PeerId,
@@ -47,7 +48,7 @@ import type { RefusalCode, RefusalFacts, VersionRange } from '../refusal.ts'
 import type { Identity } from '../transport.ts'
 
 /** The versions of the peers' protocol that this code supports. A link uses the highest that both sides have. */
-export const protocolVersions: VersionRange = { min: 11, max: protocolVersion }
+export const protocolVersions: VersionRange = { min: oldestProtocolVersion, max: protocolVersion }
 
 /** Our side of every handshake. */
 export interface HandshakeSelf {

@@ -119,7 +119,7 @@ function beginWork(
 async function update(link: QueueLink, claim: Claim, data: unknown): Promise<void> {
   const { what } = link.state
   const updating = `update() of job ${idOf(claim)} of ${what}`
-  const bytes = packValue(data, destinationOf(`the data for ${what}`))
+  const bytes = packValue(data, destinationOf(`the data for ${what}`, link.state.host.sessions))
   const change = updateData(claim.place, claim.shift.name, bytes)
   if (claim.end === undefined && (await link.submit(updating, change, undefined))) return
   const message = `${updating} failed: this attempt is over, or the job was removed; await update() in the job's function`

@@ -139,6 +139,7 @@ export function beginSchedules<Data>(
       const [copy, exactData] = jsonFields(data, {
         ...dataLimit,
         what: `the data of the plan ${key}`,
+        readers: reconnecting,
       })
       // A run that sets its own schedule again keeps its retries.
       const isOwn = reconnecting.mayBeCalledBy(what, runName(name, key))

@@ -1,7 +1,6 @@
 /** `Channels`: the public API of many channels over one topic. Validates arguments, and delegates to router.ts. */
 import type { Call } from '@conclave/core'
 import type { Destination } from '../support/encoding/plain-data.ts'
-import { destinationOf } from '../topic/batch.ts'
 import type { Topic } from '../topic/topic.ts'
 import { checkChannel, checkSubscription } from './arguments.ts'
 import type { ChannelGapReason } from './backlog.ts'
@@ -37,7 +36,7 @@ export class Channels<T = unknown> {
     this.#routers = routers
     this.#name = `channels ${name}`
     this.#topic = topic
-    this.#destination = { ...destinationOf(topic.path), wrapperDepth: 1 }
+    this.#destination = { ...topic.destination, wrapperDepth: 1 }
   }
 
   /**

@@ -54,7 +54,8 @@ export class Topic<T = unknown> {
   /** The znode below which the messages are. */
   readonly path: string
   readonly #topics: Topics
-  readonly #destination: Destination
+  /** @internal */
+  readonly destination: Destination
   readonly #retention: Partial<Retention> | undefined
 
   /** @internal Call `app.topic`. */
@@ -66,7 +67,7 @@ export class Topic<T = unknown> {
     }
     this.path = path
     this.#topics = topics
-    this.#destination = destinationOf(path)
+    this.destination = destinationOf(path, topics.sessions)
     this.#retention = options === undefined ? undefined : retentionOf(options)
   }
 
@@ -78,7 +79,7 @@ export class Topic<T = unknown> {
    * too many messages wait, and with `LIMIT_EXCEEDED` for one of more than 1,000,000 bytes.
    */
   publish(message: T, call?: Call): Promise<string> {
-    return this.publishAs(this.#destination, message, call)
+    return this.publishAs(this.destination, message, call)
   }
 
   /** @internal `publish`, with another description of the message for errors. */
@@ -100,7 +101,7 @@ export class Topic<T = unknown> {
    * its own.
    */
   async publishUnmetered(message: T): Promise<string> {
-    const bytes = packView(message, this.#destination)
+    const bytes = packView(message, this.destination)
     return this.#topics.publish(this.path, this.#retention, bytes, undefined, 0)
   }
 

@@ -61,6 +61,10 @@ export class Topics {
     })
   }
 
+  get sessions(): Sessions {
+    return this.#shared.sessions
+  }
+
   /** See `WriteQueue.checkMemory`. */
   checkMemory(path: string): void {
     this.#queue.checkMemory(path, `publish to ${path}`)

@@ -3,6 +3,7 @@ import { Buffer } from 'node:buffer'
 import { isDeepStrictEqual } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 import { isBytes, messageOf, show } from '@conclave/core/internal'
+import { classOf } from '@conclave/runtime'
 import {
   describeField,
   plainData,
@@ -10,6 +11,7 @@ import {
   type Destination,
   type FieldPath,
 } from '../support/encoding/plain-data.ts'
+import { isSameTemporal, isTemporalTag } from '../support/encoding/temporal-values.ts'
 import { checkFunction } from '../support/option-checks.ts'
 
 /** How a value is read and written. */
@@ -37,7 +39,7 @@ export class ValueText<T> {
     this.#format = format
     this.#writesStringsAsIs = parse !== undefined
     const remedy = 'split it into several values, or keep it elsewhere and share its address'
-    this.#destination = { what: 'the new value', maxBytes, remedy }
+    this.#destination = { what: 'the new value', maxBytes, remedy, readers: undefined }
   }
 
   /** Returns the value of a text. Throws if it is not valid. */
@@ -97,11 +99,15 @@ function assertKept(field: unknown, path: FieldPath, parsed: unknown): void {
     (holder, key) => (holder as Record<string, unknown> | null | undefined)?.[key],
     parsed,
   )
-  const isKept =
-    isBytes(field) && isBytes(found)
-      ? Buffer.compare(field, found) === 0
-      : isDeepStrictEqual(field, found)
-  if (!isKept) throw new Error(notJson(path))
+  if (!isEqual(field, found)) throw new Error(notJson(path))
+}
+
+function isEqual(field: unknown, found: unknown): boolean {
+  if (isBytes(field) && isBytes(found)) return Buffer.compare(field, found) === 0
+  const tag = typeof field === 'object' && field !== null ? classOf(field) : ''
+  return isTemporalTag(tag)
+    ? isSameTemporal(field as object, found, tag)
+    : isDeepStrictEqual(field, found)
 }
 
 function notJson(path: FieldPath): string {

@@ -1,7 +1,7 @@
 /** A value comes back equal, or is refused with the path of its field, in every recipe that stores or sends one. */
 import { runInNewContext } from 'node:vm'
 import { isDeepStrictEqual } from 'node:util'
-import { Group, type App } from 'conclave/recipes'
+import { Group, type App, type QueueJob } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -82,6 +82,48 @@ const roundTrips = {
   },
 } satisfies Record<string, RoundTrip>
 
+/** Runs `work` as a job, and returns that job as it is stored afterwards. Rejects with the error of its attempt. */
+async function afterJob(
+  name: string,
+  app: App,
+  group: TestEnsemble,
+  work: (job: QueueJob) => unknown,
+) {
+  const queue = app.queue(name)
+  const worker = queue.work(work)
+  await queue.add(0, { id: 'a', keepMs: 60_000, retry: { attempts: 1 } })
+  await group.advance(5_000)
+  await worker.stop()
+  const job = (await queue.get('a'))!
+  if (job.error !== undefined) throw Object.assign(new Error(), job.error)
+  return job
+}
+
+/** These share the format of maps, so only the tests of classes take them. */
+const otherRoundTrips = {
+  'direct map': async (value, name, app) => {
+    const map = app.map('direct', { direct: true })
+    await map.set(name, value)
+    return map.get(name)
+  },
+  "a job's data": async (value, name, app) => {
+    await app.queue(name).add(value)
+    return new Promise((resolve) => app.queue(name).work(({ data }) => resolve(data)))
+  },
+  "a job's update": async (value, ...rest) =>
+    (await afterJob(...rest, ({ update }) => update(value))).data,
+  "a job's result": async (value, ...rest) => (await afterJob(...rest, () => value)).result,
+  "a job's progress": async (value, name, app, group) => {
+    let stored: unknown
+    await afterJob(name, app, group, async ({ progress }) => {
+      progress(value)
+      await group.clock.sleep(3_000)
+      stored = (await app.queue(name).get('a'))?.progress
+    })
+    return stored
+  },
+} satisfies Record<string, RoundTrip>
+
 const pieces = [
   '\ufeff',
   '\ud83d',
@@ -116,6 +158,7 @@ const unfit = [
   Symbol('a'),
   2n ** 64n,
   new Int32Array(1),
+  new URL('https://shop.test/'),
 ]
 
 function treesOf(leaves: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {
@@ -164,12 +207,12 @@ describe.each(Object.entries(roundTrips))('%s', (recipe, roundTrip) => {
       readonly count = 1
       readonly parsers = [Number]
       readonly parse = Number
-      readonly source = new URL('http://shop.test/')
+      readonly source = { toJSON: () => 'the shop' }
     }
     const value = [new Rows(), runInNewContext('({ list: [{ a: 1 }] })') as unknown]
 
     expect(await service.back(value)).toStrictEqual([
-      { count: 1, parsers: [null], source: 'http://shop.test/' },
+      { count: 1, parsers: [null], source: 'the shop' },
       { list: [{ a: 1 }] },
     ])
   })
@@ -185,6 +228,70 @@ describe.each(Object.entries(roundTrips))('%s', (recipe, roundTrip) => {
     await expect(service.back(account)).rejects.toThrow('its field owner.account is a circular')
     await expect(service.back(vast)).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
   })
+})
+
+class Money {
+  readonly #cents = 4_200
+  readonly cents = (): number => this.#cents
+}
+
+const instant = Temporal.Instant.from('2030-01-01T09:00:00.000000001Z')
+
+describe.each(Object.entries({ ...roundTrips, ...otherRoundTrips }))('%s', (recipe, roundTrip) => {
+  test('refuses a URL, and an instance of which nothing would be stored', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+
+    await expect(roundTrip({ at: new URL('https://shop.test/') }, 'a', app, group)).rejects.toThrow(
+      'its field at is an object of the class URL; store what its toJSON() returns',
+    )
+    await expect(roundTrip({ amount: new Money() }, 'b', app, group)).rejects.toThrow(
+      'its field amount is an instance of the class Money without a public field',
+    )
+  })
+
+  if (recipe === 'value') return
+
+  test('keeps a value of Temporal, but refuses it beside a replica of 0.12.0', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const { at } = (await roundTrip({ at: instant }, 'a', app, group)) as { readonly at: unknown }
+    expect(at instanceof Temporal.Instant && at.equals(instant)).toBe(true)
+
+    Object.defineProperty(await app.session(), 'commonVersion', { value: 11 })
+    await expect(roundTrip({ at: instant }, 'b', app, group)).rejects.toMatchObject({
+      code: 'BAD_ARGUMENT',
+      message: expect.stringContaining(
+        'its field at is a Temporal.Instant, which a replica of 0.12.0',
+      ) as string,
+    })
+  })
+})
+
+test('a shared value takes a value of Temporal only if its parse restores it', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const set = async (name: string, parse?: (text: string) => unknown): Promise<string> => {
+    await using value = await app.value<unknown>(name, { initial: 0, parse })
+    await value.update(() => instant)
+    return String(value.current)
+  }
+  const parseAs = (restore: (text: string) => unknown) => (text: string) =>
+    text === '0' ? 0 : restore(JSON.parse(text) as string)
+
+  await expect(set('a')).rejects.toThrow('it would not come back from JSON')
+  await expect(
+    set(
+      'b',
+      parseAs(() => Temporal.Now.instant()),
+    ),
+  ).rejects.toThrow('would not come back')
+  expect(
+    await set(
+      'c',
+      parseAs((text) => Temporal.Instant.from(text)),
+    ),
+  ).toBe(String(instant))
 })
 
 test('a result that cannot be stored fails only its own call, and the run never repeats', async () => {

@@ -84,6 +84,7 @@ export class Client implements ConnectionListener {
   #save:
     | { readonly request: SaveRequest; readonly resolve: (answer: SaveProgress | null) => void }
     | undefined
+  #pong: PromiseWithResolvers<void> | undefined
   #cancelDial: (() => void) | undefined
   #cancelTick: (() => void) | undefined
   #cancelSuccessorWatch: (() => void) | undefined
@@ -112,6 +113,8 @@ export class Client implements ConnectionListener {
   isAtPeer = false
   /** As of the last heartbeat. */
   storageTrouble: StorageTrouble | undefined
+  /** The lowest version of the peers' protocol among the members, once a peer has told it. */
+  commonVersion: number | undefined
 
   constructor(options: ClientOptions, dependencies: ClientDependencies, listener: ClientListener) {
     this.#options = options
@@ -194,6 +197,13 @@ export class Client implements ConnectionListener {
     else call.cancel()
   }
 
+  /** Sends a ping, whose answer tells `commonVersion`. Resolves at that answer, or at the end of the connection. */
+  learnCommonVersion(): Promise<void> {
+    if (!this.isConnected || this.#connection === undefined) return Promise.resolve()
+    this.#lease.ping(this.#connection)
+    return (this.#pong ??= Promise.withResolvers()).promise
+  }
+
   /** Sends a save ping. Await its answer before the next one. The promise stays pending if the session ends. */
   save(request: SaveRequest): Promise<SaveProgress | null> {
     return new Promise((resolve) => {
@@ -250,6 +260,7 @@ export class Client implements ConnectionListener {
     this.#connection = undefined
     const calls = [...unanswered, ...this.#unsent.takeAll()]
     this.#listener.onEnded(ending)
+    this.#endWaitForPong()
     this.watches.refuseAll('over')
     this.#proofs.endAll()
     for (const call of calls) call.fail('over')
@@ -346,10 +357,12 @@ export class Client implements ConnectionListener {
     if (error === wireErrors.unimplemented) this.watches.refuseAll(error)
   }
 
-  onPong(leaseMs: number | undefined, trouble?: string | null): void {
+  onPong(leaseMs: number | undefined, trouble?: string | null, commonVersion?: number): void {
+    this.commonVersion = commonVersion
     this.storageTrouble = typeof trouble === 'string' ? parseTrouble(trouble) : undefined
     this.isAtPeer = leaseMs !== undefined
     this.#lease.onPong(leaseMs)
+    this.#endWaitForPong()
   }
 
   onSaveAnswer(answer: SaveProgress | null): void {
@@ -397,6 +410,7 @@ export class Client implements ConnectionListener {
       this.watches.onBroken()
     } else this.#servers.onFailed()
     this.#lease.onBroken()
+    this.#endWaitForPong()
     this.#retry(connection.takeUnanswered(), connection.hasNumberedWrites)
     this.#dialLater()
   }
@@ -408,6 +422,11 @@ export class Client implements ConnectionListener {
   #endRefused({ server }: ServerConnection, why: string): void {
     const cause = new CoordinationError('AUTH_FAILED', `${nameOf(server)}: ${why}`)
     this.end({ reason: 'refused', cause })
+  }
+
+  #endWaitForPong(): void {
+    this.#pong?.resolve()
+    this.#pong = undefined
   }
 
   /** Reports the session as open once its first credentials are accepted. */

@@ -11,7 +11,14 @@
  *
  * Over a Conclave peer's local socket, writes carry sequence numbers for deduplication: see messages/connect.ts.
  */
-import { Fifo, type LockBatch, type LockNotices, isZxid, type Zxid } from '@conclave/core/internal'
+import {
+  Fifo,
+  type LockBatch,
+  type LockNotices,
+  isZxid,
+  oldestProtocolVersion,
+  type Zxid,
+} from '@conclave/core/internal'
 import { tooOld, type Clock } from '@conclave/runtime'
 import { FrameSplitter } from '../jute/frame-splitter.ts'
 import type { Long } from '../jute/long.ts'
@@ -71,7 +78,7 @@ export interface ConnectionListener {
   /** The server has answered `restoreWatches`. `error` is 0 on success. */
   onRestored(error: number): void
   /** A ping was answered. A Conclave peer says how long the session is certain to live, and whether its storage is in trouble. */
-  onPong(leaseMs: number | undefined, trouble?: string | null): void
+  onPong(leaseMs: number | undefined, trouble?: string | null, commonVersion?: number): void
   /** A save ping was answered; with `null` by a server without shared storage. */
   onSaveAnswer(answer: SaveProgress | null): void
   onLockNotices(notices: LockNotices): void
@@ -384,9 +391,10 @@ export class ServerConnection implements WireListener {
   #onPeerPong(xid: number, body: JuteReader): void {
     if (body.remaining === 0) return this.#refuseOldPeer()
     this.#removePing(xid)
-    if (xid === xids.leasePing)
-      this.#listener.onPong(body.int(), body.remaining > 0 ? body.string() : null)
-    else this.#listener.onSaveAnswer(readSaveProgress(body))
+    if (xid === xids.savePing) return this.#listener.onSaveAnswer(readSaveProgress(body))
+    const leaseMs = body.int()
+    const trouble = body.remaining > 0 ? body.string() : null
+    this.#listener.onPong(leaseMs, trouble, body.remaining > 0 ? body.int() : oldestProtocolVersion)
   }
 
   /** Only a Conclave peer repeats the xid of a ping, and only an old one then has nothing to say. */

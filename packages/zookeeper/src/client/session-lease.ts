@@ -129,11 +129,7 @@ export class SessionLease {
   beat(sender: HeartbeatSender): void {
     const nowMs = this.#nowMs()
     const isLow = this.#untilMs - nowMs < this.#ms('low')
-    if (!this.#awaitsPong && (isLow || nowMs - this.#sentMs >= this.#ms('ping'))) {
-      this.#sentMs = nowMs
-      this.#awaitsPong = true
-      sender.ping(this.#pingXid)
-    }
+    if (isLow || nowMs - this.#sentMs >= this.#ms('ping')) this.ping(sender)
     // Only the latest of the reported contacts matters.
     while ((this.#contacts[1]?.reportedMs ?? Infinity) <= nowMs) this.#contacts.shift()
     const [contact] = this.#contacts
@@ -144,6 +140,14 @@ export class SessionLease {
     if (!sender.sendWrite(write)) return
     this.#write = write
     this.#contacts.shift()
+  }
+
+  /** Sends a ping now, unless one is unanswered. */
+  ping(sender: Pick<HeartbeatSender, 'ping'>): void {
+    if (this.#awaitsPong) return
+    this.#sentMs = this.#nowMs()
+    this.#awaitsPong = true
+    sender.ping(this.#pingXid)
   }
 
   #writeThatExtends(untilMs: number): ClientCall {

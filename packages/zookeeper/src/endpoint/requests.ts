@@ -92,7 +92,8 @@ function answerPing(
   const writer = connection.beginReply(xid, shownZxid, wireErrors.ok)
   if (xid === xids.leasePing) {
     writer.int(Math.max(0, Math.floor(host.deadlineMs(sessionId) - host.clock.nowMs())))
-    if (host.storageTrouble !== undefined) writer.string(formatTrouble(host.storageTrouble))
+    writer.string(host.storageTrouble === undefined ? null : formatTrouble(host.storageTrouble))
+    writer.int(host.commonVersion)
   }
   connection.end()
   connection.noteAnswer(opcodes.ping, xid, null)

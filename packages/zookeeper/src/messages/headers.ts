@@ -25,7 +25,8 @@ export const xids = {
   dismissal: -100,
   /**
    * A ping that asks a Conclave peer how long the session is certain to live. The reply has that time in ms, as an int.
-   * While the shared storage is in trouble, a string follows.
+   * A string follows, which is null unless the shared storage is in trouble, and an int with the lowest version of the
+   * peers' protocol among the members. 0.12.0 omits that int, and a null string.
    * ZooKeeper replies to this and to the other pings below as to any ping.
    */
   leasePing: -101,

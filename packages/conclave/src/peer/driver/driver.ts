@@ -49,6 +49,7 @@ import { LoopPulse } from '../../platform/loop-pulse.ts'
 import { SnapshotRepair } from './snapshot-repair.ts'
 import { SnapshotTransfers } from './snapshot-transfers.ts'
 import { StoreWork } from './store-work.ts'
+import { MemberVersions } from './member-versions.ts'
 
 /** The core, and the parts on which the driver performs its effects. */
 export interface DriverWorld {
@@ -132,9 +133,12 @@ export class Driver implements SessionHost {
     onThreadMissing: (reason) => storeChannel.publish({ type: 'log-thread-missing', reason }),
   }
 
+  readonly #versions = new MemberVersions()
+
   /** Turns the transport's callbacks into events. The transport may call it before `start()`. */
   readonly transportListener: TransportListener = {
-    onLinkUp: (peer, { directoryId }) => {
+    onLinkUp: (peer, { directoryId, protocolVersion }) => {
+      this.#versions.onLinkUp(peer, protocolVersion)
       this.#listener.onLink(peer, true)
       this.#enqueue({ type: 'link-up', peer, directoryId })
     },
@@ -287,6 +291,10 @@ export class Driver implements SessionHost {
     this.#guests?.onGone(error, unsent)
     this.saves.stop()
     this.#onHandedOver?.()
+  }
+
+  get commonVersion(): number {
+    return this.#versions.commonIn(this.core.configuration)
   }
 
   get storageTrouble(): StorageTrouble | undefined {

@@ -127,6 +127,9 @@ function hostOf(
     },
     hasWatchCapacity: (session) => core.hasWatchCapacity(session, driver.events.watches),
     deadlineMs: (session) => driver.deadlineMs(session),
+    get commonVersion() {
+      return driver.commonVersion
+    },
     get storageTrouble() {
       return driver.storageTrouble
     },

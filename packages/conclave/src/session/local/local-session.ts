@@ -103,6 +103,10 @@ export class LocalSession implements SessionBackend, SessionListener {
     return this.#host.limits
   }
 
+  get commonVersion(): number | undefined {
+    return this.#host.commonVersion
+  }
+
   get storageTrouble(): StorageTrouble | undefined {
     return this.#host.storageTrouble
   }

@@ -25,6 +25,8 @@ export interface SessionHost {
   readonly clock: Clock
   readonly state: AppliedState
   readonly storageTrouble: StorageTrouble | undefined
+  /** The lowest version of the protocol among the members. */
+  readonly commonVersion?: number | undefined
   /**
    * Returns true if a later read of this znode from `state`, or of the whole tree, is linearizable without a sync (C12).
    * Each call makes the peer keep a read lease for a minute.

@@ -124,6 +124,14 @@ export class RemoteSession implements SessionBackend {
     return this.#client.isAtPeer
   }
 
+  get commonVersion(): number | undefined {
+    return this.#client.commonVersion
+  }
+
+  learnCommonVersion(): Promise<void> {
+    return this.#client.learnCommonVersion()
+  }
+
   get storageTrouble(): StorageTrouble | undefined {
     // A peer in this process knows it a heartbeat sooner.
     return (this.#nearby?.() ?? this.#client).storageTrouble

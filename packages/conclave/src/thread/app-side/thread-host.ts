@@ -31,6 +31,7 @@ export class ThreadHost implements SessionHost {
   readonly clock: Clock
   readonly state: AppliedState
   storageTrouble: StorageTrouble | undefined
+  commonVersion: number | undefined
   readonly #thread: WorkerChannel
   readonly #sessions: SessionRegistry
   readonly #sharedStates = new Map<SessionId, SharedSessionState>()
@@ -127,6 +128,9 @@ export class ThreadHost implements SessionHost {
         break
       case 'storage-trouble':
         this.storageTrouble = message.trouble
+        break
+      case 'common-version':
+        this.commonVersion = message.version
         break
       case 'lapsed':
         this.#sessions.onTimeMoved()

@@ -146,6 +146,8 @@ export type ToApplication =
   | { readonly type: 'diagnostics'; readonly channel: string; readonly message: unknown }
   /** `SessionHost.storageTrouble` has changed. */
   | { readonly type: 'storage-trouble'; readonly trouble: StorageTrouble | undefined }
+  /** `SessionHost.commonVersion` has changed. */
+  | { readonly type: 'common-version'; readonly version: number }
   /** The driver has stopped, and sessions get no more answers. `unsent` calls never left the peer. */
   | {
       readonly type: 'sessions-gone'

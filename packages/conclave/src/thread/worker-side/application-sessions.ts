@@ -61,6 +61,7 @@ export class ApplicationSessions implements GuestSessions {
   #replica: Replica | undefined
   #lastApplied = zeroZxid
   #storageTrouble: StorageTrouble | undefined
+  #commonVersion: number | undefined
 
   /** With `keepsStalled`, sessions stay alive while the application's event loop is blocked. */
   constructor(
@@ -165,9 +166,11 @@ export class ApplicationSessions implements GuestSessions {
   /** Publishes the read lease and what the peer has received, before it tells anybody of that (C12). */
   onStepped(): void {
     if (this.#driver === undefined) return
-    const { core, storageTrouble: trouble } = this.#driver
+    const { core, storageTrouble: trouble, commonVersion: version } = this.#driver
     if (trouble !== this.#storageTrouble) this.#outbox.add({ type: 'storage-trouble', trouble })
     this.#storageTrouble = trouble
+    if (version !== this.#commonVersion) this.#outbox.add({ type: 'common-version', version })
+    this.#commonVersion = version
     const { lease } = this.#sharedState
     // Marks cost time for every write, and only a lease needs them.
     const { reads } = core

@@ -9,6 +9,7 @@ import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
 import { badOption, checkOptions } from '@conclave/runtime'
 import { isInOutage, type StorageWitness } from '../../support/calls/storage-outage.ts'
 import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
+import type { Readers } from '../../support/encoding/plain-data.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { checkKey } from '../../table/layout.ts'
 import { capacityOf, type Tables } from '../../table/table.ts'
@@ -48,7 +49,7 @@ export class DirectMap<T = unknown> {
   readonly #name: string
   readonly #maxBytes: number
   readonly #index: SharedMap<string>
-  readonly #witness: StorageWitness
+  readonly #witness: StorageWitness & Readers
   readonly #deleting: Deleting = {
     delete: (key, call) => this.#delete(key, call),
     clear: (call) => this.#clear(call),
@@ -258,7 +259,12 @@ export class DirectMap<T = unknown> {
     if (value === undefined)
       throw new CoordinationError('BAD_ARGUMENT', `${what} is undefined: delete the key instead`)
     const remedy = 'keep large data elsewhere'
-    const bytes = packValue(value, { what, maxBytes: maxValueBytes, remedy })
+    const bytes = packValue(value, {
+      what,
+      maxBytes: maxValueBytes,
+      remedy,
+      readers: this.#witness,
+    })
     const size = sizeOf(key, bytes)
     if (size <= this.#maxBytes) return bytes
     const message = `an entry of map ${this.#name} needs ${size} bytes, and the whole map may have ${this.#maxBytes} (maxBytes): raise the limit`

@@ -21,7 +21,12 @@ const connectTimeoutMs = 1_000
 const searchIntervalMs = 1_000
 export const addressLength = 16
 const name = 'direct maps'
-const destination = { what: `a message of ${name}`, maxBytes: Infinity, remedy: '' }
+const destination = {
+  what: `a message of ${name}`,
+  maxBytes: Infinity,
+  remedy: '',
+  readers: undefined,
+}
 
 /** The app, as its direct maps use it. */
 export interface DirectMapsHost extends Pick<

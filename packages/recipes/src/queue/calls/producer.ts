@@ -36,7 +36,7 @@ export class Producer {
     this.#link = link
     this.#what = link.state.what
     this.#adding = `add() of ${this.#what}`
-    this.#destination = destinationOf(`the data for ${this.#what}`)
+    this.#destination = destinationOf(`the data for ${this.#what}`, link.state.host.sessions)
   }
 
   async add(data: unknown, options?: AddOptions, surplus?: unknown): Promise<AddedJob> {

@@ -79,6 +79,7 @@ function reportProgress(claim: Claim, value: unknown, { state, onProgress }: Job
     what: `the progress of a job of ${state.what}`,
     maxBytes: maxProgressBytes,
     remedy: 'report less, such as a number',
+    readers: state.host.sessions,
   })
   if (claim.end !== undefined) return
   claim.progress = Buffer.from(bytes).toString('base64')

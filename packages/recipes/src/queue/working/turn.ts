@@ -176,7 +176,8 @@ export class WorkerTurn implements Turn {
   #encodeResult({ value }: Claim): EncodedResult {
     if (value === undefined) return noResult
     try {
-      const to = destinationOf(`the result of a job of ${this.#context.state.what}`)
+      const { what, host } = this.#context.state
+      const to = destinationOf(`the result of a job of ${what}`, host.sessions)
       return { result: packValue(value, to) }
     } catch (error) {
       return { error: storedError(error) }

@@ -1,20 +1,30 @@
 /**
- * Decides which values the recipes accept: the JSON types, dates, bytes, `undefined` and 64-bit integers. The formats are
+ * Decides which values the recipes accept: the JSON types, dates, the values of Temporal, bytes, `undefined` and 64-bit integers. The formats are
  * in message-pack.ts and json-text.ts. Both would alter other values in silence, such as a function or a `Set`.
  *
- * A class instance becomes what its `toJSON` returns, or else its fields, without those that are functions. It is refused if its
- * getters show more than that.
+ * A class instance becomes what its `toJSON` returns, or else its fields, without those that are functions. It is refused if that
+ * leaves no field, or if its getters show more than that.
  *
  * Invariant: the work is bounded by the size limit, whatever the value is.
  */
-import { CoordinationError } from '@conclave/core'
+import { CoordinationError, type Session } from '@conclave/core'
 import { isBytes, messageOf, show } from '@conclave/core/internal'
 import { classOf } from '@conclave/runtime'
 import { hiddenGetterOf } from './hidden-state.ts'
+import {
+  isTemporalTag,
+  markTemporal,
+  temporalVersion,
+  type TemporalMark,
+} from './temporal-values.ts'
 
 /** Far less than the call stack allows, in any reader. */
 const maxDepth = 1_000
 const maxShownKeys = 12
+const usualRemedy = 'use objects, arrays, strings, numbers, booleans, dates and bytes'
+
+/** A session, or a provider of sessions, which knows how old the readers of a value can be. */
+export type Readers = Pick<Session, 'commonVersion'>
 
 /** Where a value goes. */
 export interface Destination {
@@ -23,6 +33,8 @@ export interface Destination {
   readonly maxBytes: number
   /** What to do about a value that is too large. */
   readonly remedy: string
+  /** `undefined` if the encoded value is only checked, or is no user's. */
+  readonly readers: Readers | undefined
   /** The number of keys at the start of a path that belong to a recipe's wrapper, and that errors omit. Default: 0. */
   readonly wrapperDepth?: number
 }
@@ -39,6 +51,8 @@ export interface PlainData {
   readonly data: unknown
   /** The strings and keys that msgpackr would change; `undefined` if there are none. */
   readonly fragileTexts: readonly string[] | undefined
+  /** The marks of the strings that stand for values of Temporal; `undefined` if there are none. */
+  readonly temporals: readonly TemporalMark[] | undefined
   /** The number of fields of its largest object. */
   readonly maxFieldCount: number
 }
@@ -68,7 +82,14 @@ export function describeField(path: FieldPath): string {
 }
 
 /** Ends a walk. Its message continues the sentence that `describeField` begins. */
-class Refusal extends Error {}
+class Refusal extends Error {
+  readonly remedy: string
+
+  constructor(message: string, remedy = usualRemedy) {
+    super(message)
+    this.remedy = remedy
+  }
+}
 
 const overflow = new Error('the value is too large')
 /** Stands for a function or a symbol in a class instance. */
@@ -77,16 +98,21 @@ const omitted = Symbol('omitted')
 class Walk implements PlainData {
   readonly data: unknown
   fragileTexts: string[] | undefined
+  temporals: TemporalMark[] | undefined
   maxFieldCount = 0
+  readonly #readers: Readers | undefined
   readonly #onBeyondJson: OnBeyondJson | undefined
   readonly #path: (string | number)[] = []
   /** The objects along `#path`. */
   readonly #ancestors: object[] = []
   /** The size limit, minus the least that the parts so far take in any format. */
   #leftBytes: number
+  /** The number of strings so far, without keys. */
+  #stringCount = 0
 
   constructor(value: unknown, to: Destination, onBeyondJson: OnBeyondJson | undefined) {
     this.#onBeyondJson = onBeyondJson
+    this.#readers = to.readers
     this.#leftBytes = to.maxBytes
     try {
       const data = this.#value(value, false)
@@ -97,13 +123,16 @@ class Walk implements PlainData {
         throw tooLarge(to, `at least ${String(to.maxBytes - this.#leftBytes)}`)
       const isRefusal = cause instanceof Refusal
       const fault = isRefusal ? cause.message : `cannot be read (${messageOf(cause)})`
-      const message = `${to.what} cannot be encoded: ${describeField(this.#path.slice(to.wrapperDepth))} ${fault}; use objects, arrays, strings, numbers, booleans, dates and bytes`
+      const message = `${to.what} cannot be encoded: ${describeField(this.#path.slice(to.wrapperDepth))} ${fault}; ${isRefusal ? cause.remedy : usualRemedy}`
       throw new CoordinationError('BAD_ARGUMENT', message, isRefusal ? {} : { cause })
     }
   }
 
   #value(value: unknown, isInInstance: boolean): unknown {
-    if (typeof value === 'string') return this.#text(value)
+    if (typeof value === 'string') {
+      this.#stringCount += 1
+      return this.#text(value)
+    }
     if (typeof value === 'number') return Number.isFinite(value) ? value : this.#beyondJson(value)
     if (typeof value === 'object') return value === null ? null : this.#object(value, isInInstance)
     if (typeof value === 'boolean') return value
@@ -139,8 +168,12 @@ class Walk implements PlainData {
     const kind = prototype === Object.prototype ? 'Object' : classOf(value)
     if (kind === 'Date') return this.#beyondJson(new Date((value as Date).getTime()))
     if (kind === 'ArrayBuffer') return this.#bytes(new Uint8Array(value as ArrayBuffer))
+    if (kind !== 'Object' && isTemporalTag(kind)) return this.#temporal(value, kind)
     const { toJSON } = value as { readonly toJSON?: unknown }
     if (typeof toJSON === 'function') {
+      // A `URL` would come back as a string.
+      if (kind !== 'Object' && toJSON === builtInToJsonOf(kind))
+        throw new Refusal(`is an object of the class ${kind}`, 'store what its toJSON() returns')
       const json: unknown = toJSON.call(value)
       if (json !== value) return this.#value(json, true)
     }
@@ -155,7 +188,25 @@ class Walk implements PlainData {
     const hidden = isInstance ? hiddenGetterOf(value, fields) : undefined
     if (hidden !== undefined)
       throw new Refusal(`is an instance without toJSON whose getter ${hidden} reads private state`)
-    return this.#fields(fields, isInInstance || isInstance)
+    const data = this.#fields(fields, isInInstance || isInstance)
+    if (!isInstance || Object.keys(data).length > 0) return data
+    throw new Refusal(
+      `is an instance of ${classNameOf(value)} without a public field, and would come back as {}`,
+      'give its class a toJSON, or pass a plain object',
+    )
+  }
+
+  #temporal(value: object, tag: string): unknown {
+    if ((this.#readers?.commonVersion ?? temporalVersion) < temporalVersion) {
+      throw new Refusal(
+        `is a ${tag}, which a replica of 0.12.0 would read as a string`,
+        'upgrade all replicas first, or store a string',
+      )
+    }
+    const [text, mark] = markTemporal(this.#beyondJson(value), tag, this.#stringCount)
+    this.temporals ??= []
+    this.temporals.push(mark)
+    return this.#value(text, false)
   }
 
   #fields(fields: object, isInInstance: boolean): object {
@@ -207,4 +258,24 @@ class Walk implements PlainData {
     this.#leftBytes -= bytes
     if (this.#leftBytes < 0) throw overflow
   }
+}
+
+/** Returns the `toJSON` of the global class with this name, if there is one. */
+function builtInToJsonOf(name: string): unknown {
+  const builtIn = Reflect.get(globalThis, name) as
+    | { readonly prototype?: object }
+    | null
+    | undefined
+  return builtIn?.prototype && Reflect.get(builtIn.prototype, 'toJSON')
+}
+
+function classNameOf({
+  constructor,
+}: {
+  readonly constructor?: { readonly name?: unknown }
+}): string {
+  const name = constructor?.name
+  return typeof name === 'string' && name !== '' && name !== 'Object'
+    ? `the class ${name}`
+    : 'a class'
 }

@@ -103,6 +103,8 @@ export interface EndpointHost {
   readonly replica: Replica
   readonly status: HostStatus
   readonly storageTrouble?: StorageTrouble | undefined
+  /** The lowest version of the peers' protocol among the members. */
+  readonly commonVersion: number
   /** The watches of all ZooKeeper clients on this peer. Only the core changes them. */
   readonly watches: WireWatches
   /** Returns true if the session may have one more watch after all queued events. */
