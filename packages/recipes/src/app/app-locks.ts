@@ -24,6 +24,7 @@ import { resultOf, type Ending } from '../support/ownership/attempt.ts'
 import { lostError } from '../support/ownership/lost-error.ts'
 import type { Limit, Ticket } from '../support/calls/admission.ts'
 import type { Binding } from '../support/calls/binding.ts'
+import { unguarded } from '../support/calls/handle-guard.ts'
 import { HandleScope } from '../support/calls/handle-scope.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
@@ -225,9 +226,10 @@ export class AppLocks {
   async forceRelease(name: string, call: Call | undefined): Promise<readonly Contender[]> {
     const { what, requestIn } = this.named(name)
     // Do not retry in a new session: that could remove the next owner.
-    return this.#reconnecting.pacedWrite(what, call, async (signal) =>
-      requestIn(await this.#reconnecting.session(signal)).queue.removeHolders(signal),
-    )
+    const revoke = async (signal: AbortSignal): Promise<readonly Contender[]> =>
+      requestIn(await this.#reconnecting.session(signal)).queue.removeHolders(signal)
+    // It is the remedy for forgotten handles, so the loss of one must not refuse it for the next.
+    return unguarded(() => this.#reconnecting.pacedWrite(what, call, revoke))
   }
 
   #runOne<T>(

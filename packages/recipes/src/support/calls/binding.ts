@@ -16,7 +16,7 @@ import { CallerValue } from './caller.ts'
 import { HandleScope } from './handle-scope.ts'
 import { codeOf, isRevoked } from '../error-codes.ts'
 import { PendingWrites, pendingWritesOf, type PendingWrite } from './pending-writes.ts'
-import { exemptUpTo, HandleGuard, refusalMs } from './handle-guard.ts'
+import { exemptUpTo, HandleGuard, refusalMs, unguarded } from './handle-guard.ts'
 
 /** The bindings of the calling callback and of those around it, the outermost first. */
 const callers = new CallerValue<readonly Binding[]>()
@@ -215,7 +215,7 @@ export function unbound<T>(fn: () => T): T {
 
 /** Like `unbound`, for Conclave's own writes. They are no owner's, so not even a lost handle refuses them. */
 export function housekeeping<T>(fn: () => T): T {
-  return unbound(() => exemptUpTo.begin(Infinity, fn))
+  return unbound(() => unguarded(fn))
 }
 
 function isLost({ loss }: Binding): boolean {

@@ -5,7 +5,7 @@
  * - While the app has a handle, such a write is cancelled when the session ends. A process that was blocked writes before it learns of that.
  * - After a loss, such a write is refused until the handle's release. That lasts at most `refusalMs`, so that a forgotten handle cannot stop a service.
  *
- * Exempt are the stores, Conclave's own writes, and the HTTP requests that were accepted after the loss.
+ * Exempt are the stores, `forceRelease`, Conclave's own writes, and the HTTP requests that were accepted after the loss.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { TransientSet } from '@conclave/core/internal'
@@ -20,6 +20,11 @@ const requestEvents = ['http.server.request.start', 'http2.server.stream.start']
 let lossCount = 0
 /** The calling code cannot be the holder in the losses up to this number. */
 export const exemptUpTo = new CallerValue<number>()
+
+/** Calls `fn` exempt from every loss. The bindings of callbacks and scopes still apply. */
+export function unguarded<T>(fn: () => T): T {
+  return exemptUpTo.begin(Infinity, fn)
+}
 
 interface LostHandle<Binding> {
   readonly binding: Binding
