@@ -2,10 +2,11 @@
  * Bundles service.ts, or another program, with the sources of a release: the last one for ensembles of old and new
  * peers, and any for its stored data.
  */
-import { readFileSync } from 'node:fs'
+import { randomUUID } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { Plugin } from 'esbuild'
+import { transformSync, type Plugin } from 'esbuild'
 import { withWorkerScript, writeWorker } from '../../../packages/conclave/build/bundle-worker.ts'
 import { bundled } from '../../support/processes/one-file.ts'
 import { lastRelease, releaseFolder, type Version } from '../../support/releases.ts'
@@ -42,8 +43,11 @@ const releasedThread = (directory: string): Plugin => ({
   name: 'released-thread',
   setup(bundling) {
     bundling.onLoad({ filter: /thread[\\/]program-text\.ts$/ }, async () => {
-      const builder = pathToFileURL(join(directory, 'packages/conclave/build/bundle-program.ts'))
-      const { programModule } = (await import(builder.href)) as {
+      const source = join(directory, 'packages/conclave/build/bundle-program.ts')
+      // Node strips no types below node_modules, where the releases are.
+      const builder = source.replace(/ts$/, `${randomUUID()}.mjs`)
+      writeFileSync(builder, transformSync(readFileSync(source, 'utf8'), { loader: 'ts' }).code)
+      const { programModule } = (await import(pathToFileURL(builder).href)) as {
         readonly programModule: (plugins: readonly Plugin[]) => Promise<string>
       }
       return { contents: await programModule([releasedPackages(directory)]), loader: 'js' }
