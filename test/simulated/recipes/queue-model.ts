@@ -30,7 +30,7 @@ export interface Attempt {
   ending?: Ending
 }
 
-/** The padding makes a parcel worth compacting. */
+/** The padding makes a batch worth compacting. */
 export interface JobData {
   readonly serial: number
   readonly padding: string

@@ -85,7 +85,7 @@ function beginWork(
   const dependencies = {
     state,
     grace: reconnecting.grace,
-    requestTurn: () => housekeeping(() => link.requestTurn()),
+    requestWrite: () => housekeeping(() => link.requestWrite()),
     update: (claim: Claim, data: unknown) => update(link, claim, data),
     submit: (change: Change<boolean>) =>
       housekeeping(() => link.submit(`the worker of ${what}`, change, undefined)),
@@ -120,7 +120,7 @@ async function update(link: QueueLink, claim: Claim, data: unknown): Promise<voi
   const { what } = link.state
   const updating = `update() of job ${idOf(claim)} of ${what}`
   const bytes = packValue(data, destinationOf(`the data for ${what}`, link.state.host.sessions))
-  const change = updateData(claim.place, claim.shift.name, bytes)
+  const change = updateData(claim.place, claim.workerSession.name, bytes)
   if (claim.end === undefined && (await link.submit(updating, change, undefined))) return
   const message = `${updating} failed: this attempt is over, or the job was removed; await update() in the job's function`
   throw new CoordinationError('ABORTED', message, { outcome: 'not-applied' })

@@ -18,7 +18,7 @@ import { packValue } from '../support/encoding/message-pack.ts'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../support/ownership/attempt.ts'
 import { jobMark, optionBeside, runMark } from '../support/ownership/owner-fields.ts'
 import { refuseBullMqOptions } from './bullmq-habits.ts'
-import type { JobTerms, RetryRules } from './format/parcel.ts'
+import type { JobTerms, RetryRules } from './format/job-batch.ts'
 import { limitKeys } from './format/settings.ts'
 import type { AddOptions, QueueJobState, QueueLimits, QueueRate, WorkerOptions } from './types.ts'
 

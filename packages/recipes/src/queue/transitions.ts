@@ -4,10 +4,10 @@
  *     waiting → running → done, failed, or waiting again
  */
 import type { RecordedError } from '../jobs/runs/run-record.ts'
-import { keepsResult, type Job, type RetryRules } from './format/parcel.ts'
+import { keepsResult, type Job, type RetryRules } from './format/job-batch.ts'
 
-/** From this many deaths on, a job is a *suspect*: it waits, and no process runs two suspects at a time. */
-const suspicion = { deathCount: 2, waitMs: 5 * 60_000 }
+/** From this many crashes on, a job is a *suspect*: it waits, and no process runs two suspects at a time. */
+const suspicion = { crashCount: 2, waitMs: 5 * 60_000 }
 
 /** How an attempt has ended. */
 export type End =
@@ -23,11 +23,11 @@ export type End =
   | { readonly type: 'released'; readonly dueMs?: number }
 
 export function isSuspect({ deaths = 0 }: Job): boolean {
-  return deaths >= suspicion.deathCount
+  return deaths >= suspicion.crashCount
 }
 
-/** Returns true if the death of a worker that has claimed the job, and not even started it, would do little harm. */
-export function mayBeClaimedAhead(job: Job, rules: RetryRules): boolean {
+/** Returns true if the crash of a worker that has claimed the job, and not even started it, would do little harm. */
+export function mayBePrefetched(job: Job, rules: RetryRules): boolean {
   return job.deaths === undefined && (job.attempts ?? 0) + 1 < rules.attempts
 }
 
@@ -72,7 +72,7 @@ export function ended(job: Job, end: End, nowMs: number): Job | undefined {
     : { ...idle, dueMs: retryMs, error }
 }
 
-/** Applies the death of a running job's worker. */
+/** Applies the crash of a running job's worker. */
 export function orphaned(job: Job, nowMs: number): Job | undefined {
   if (job.fate !== undefined) return undefined
   const deaths = (job.deaths ?? 0) + 1

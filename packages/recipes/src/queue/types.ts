@@ -4,9 +4,9 @@ import type { RecordedError } from '../jobs/runs/run-record.ts'
 import type { RetryOptions } from '../jobs/runs/run-rules.ts'
 import type { TimeLimits } from '../support/ownership/attempt.ts'
 import type { Owner } from '../support/ownership/owner.ts'
-import type { QueueJobState } from './format/parcel.ts'
+import type { QueueJobState } from './format/job-batch.ts'
 
-export type { QueueJobState } from './format/parcel.ts'
+export type { QueueJobState } from './format/job-batch.ts'
 export type { QueueLimits, QueueRate } from './format/settings.ts'
 
 /** Options of one job, and of the call that adds it. */

@@ -2,7 +2,7 @@ import type { AddAllError, Queue } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { QueueLayout } from '../../src/queue/format/layout.ts'
-import { formatParcel, keepFailedMs } from '../../src/queue/format/parcel.ts'
+import { formatBatch, keepFailedMs } from '../../src/queue/format/job-batch.ts'
 import { memberOf } from '../members-of.ts'
 
 /** Encodes to 200 bytes. */
@@ -160,15 +160,15 @@ describe('a queue reports', () => {
     const [queue, session] = [app.queue('q'), await app.session()]
     await queue.pause()
     const layout = new QueueLayout('/shop/queues/q')
-    const store = async (parcel: string, id: string, leftMs: number): Promise<void> => {
+    const store = async (batch: string, id: string, leftMs: number): Promise<void> => {
       const endedMs = group.clock.now() - keepFailedMs + leftMs
       const error = { name: 'Error', message: 'no' }
       const jobs = [{ at: 0, size: 1, id, state: 'failed' as const, endedMs, error }]
       await session
         .txn()
-        .create(layout.parcel(parcel), formatParcel({ priority: 0, bytes: 1, jobs }))
-        .create(layout.data(parcel), Uint8Array.of(1))
-        .create(layout.id(id), `${parcel}-0`)
+        .create(layout.batch(batch), formatBatch({ priority: 0, bytes: 1, jobs }))
+        .create(layout.data(batch), Uint8Array.of(1))
+        .create(layout.id(id), `${batch}-0`)
         .commit()
     }
     for (const [at, leftMs] of [1_000, 2_000, 3_000, 100_000].entries())

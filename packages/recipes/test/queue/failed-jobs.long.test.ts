@@ -9,7 +9,7 @@ import { memberOf } from '../members-of.ts'
 const layout = new QueueLayout('/shop/queues/q')
 /** Encodes to 200 bytes. */
 const dataOf = (serial: number): string => String(serial).padEnd(198)
-const parcelOfJobs = Array.from({ length: 32 }, (_, serial) => ({ data: dataOf(serial) }))
+const batchOfJobs = Array.from({ length: 32 }, (_, serial) => ({ data: dataOf(serial) }))
 
 async function dataZnodesOf(app: App): Promise<string[]> {
   const session = await app.session()
@@ -36,7 +36,7 @@ test('failed jobs keep their own data, and not that of the jobs that were added 
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   const queue = app.queue<string>('q')
-  const added = await queue.addAll(parcelOfJobs)
+  const added = await queue.addAll(batchOfJobs)
   const [first, updated, last] = [added[3]!.id, added[7]!.id, added[31]!.id]
   const retried: string[] = []
   let isMended = false
@@ -66,7 +66,7 @@ test.each([
   await using group = await ensemble({ peers: 1 })
   const queue = (await memberOf(group)).app.queue('q')
   const [{ id }] = (await queue.addAll(
-    parcelOfJobs.map((job, at) => (at === 0 ? job : { ...job, ...options })),
+    batchOfJobs.map((job, at) => (at === 0 ? job : { ...job, ...options })),
   )) as [AddedJob]
   queue.work((job) => (job.id === id ? job.fatal(new Error('no')) : undefined))
   await group.advance(1_000)
@@ -81,7 +81,7 @@ test('a compaction that is refused holds up no job, and is repeated', async () =
   await using group = await ensemble({ peers: 1 })
   const { app, errors } = await memberOf(group)
   const [queue, session] = [app.queue<string>('q'), await app.session()]
-  for (let count = 0; count < 3; count += 1) await queue.addAll(parcelOfJobs)
+  for (let count = 0; count < 3; count += 1) await queue.addAll(batchOfJobs)
   await queue.pause()
   queue.work(async ({ data, fatal }) => {
     await group.clock.sleep(10)
@@ -107,7 +107,7 @@ test('a compaction that is refused fails no call of its transaction', async () =
   const { app } = await memberOf(group)
   const [queue, session] = [app.queue<string>('q'), await app.session()]
   await queue.pause()
-  await queue.addAll(parcelOfJobs)
+  await queue.addAll(batchOfJobs)
   queue.work(({ data, fatal }) => (Number(data) < 6 ? fatal(new Error('no')) : undefined))
   await group.advance(1_000)
   await session.setQuota(layout.root, { hard: { count: 1_000_000 } })
@@ -128,11 +128,11 @@ test('a compaction that is refused fails no call of its transaction', async () =
   expect(await added).toMatchObject({ isNew: true })
 })
 
-test('a retry finds data that has moved since it read the parcel', async () => {
+test('a retry finds data that has moved since it read the batch', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   const [queue, session] = [app.queue<string>('q'), await app.session()]
-  const { id } = (await queue.addAll(parcelOfJobs))[0]!
+  const { id } = (await queue.addAll(batchOfJobs))[0]!
   queue.work((job) => (job.id === id ? job.fatal(new Error('no')) : group.clock.sleep(1_000)))
   await group.advance(500)
   const find = session.find.bind(session)
@@ -145,7 +145,7 @@ test('a retry finds data that has moved since it read the parcel', async () => {
     }
     return find(path, options)
   })
-  const reading = read(session, layout, { ids: [id], parcels: [], dataOfIds: [id] })
+  const reading = read(session, layout, { ids: [id], batches: [], dataOfIds: [id] })
   await group.advance(11_000)
   expect(wasDelayed).toBe(true)
   expect((await reading).data.get(id)).toHaveLength(200)

@@ -5,11 +5,11 @@ import { QueueLayout } from '../../src/queue/format/layout.ts'
 import { memberOf } from '../members-of.ts'
 
 const root = '/shop/queues/q'
-const parcel = '0hqk3x9a000abcdef012'
+const batch = '0hqk3x9a000abcdef012'
 const layout = new QueueLayout(root)
 
-test('the names of parcels and ids have their buckets', () => {
-  expect([layout.parcel(parcel), layout.id('order-7'), layout.id('a/b')]).toMatchInlineSnapshot(`
+test('the names of batches and ids have their buckets', () => {
+  expect([layout.batch(batch), layout.id('order-7'), layout.id('a/b')]).toMatchInlineSnapshot(`
     [
       "/shop/queues/q/jobs/61/0hqk3x9a000abcdef012",
       "/shop/queues/q/ids/4/order-7",
@@ -33,16 +33,16 @@ test('a queue of format 1 is read, and its jobs continue', async () => {
     .txn()
     .set(root, '{"format":1,"maxBytes":9000,"maxRunning":1,"isPaused":false}')
     .set(`${root}/usage`, '{"format":1,"running":{"gone":1},"starts":[],"claimed":0}')
-    .create(layout.parcel(parcel), `{"format":1,"priority":3,"bytes":4,"jobs":[${jobs.join()}]}`)
-    .create(layout.data(parcel), Uint8Array.of(10, 11, 12, 13))
-    .create(`${layout.data(parcel)}-0.data`, Uint8Array.of(20))
-    .create(`${layout.data(parcel)}-3.result`, Uint8Array.of(33))
-    .create(layout.id('order-7'), `${parcel}-0`)
+    .create(layout.batch(batch), `{"format":1,"priority":3,"bytes":4,"jobs":[${jobs.join()}]}`)
+    .create(layout.data(batch), Uint8Array.of(10, 11, 12, 13))
+    .create(`${layout.data(batch)}-0.data`, Uint8Array.of(20))
+    .create(`${layout.data(batch)}-3.result`, Uint8Array.of(33))
+    .create(layout.id('order-7'), `${batch}-0`)
     .commit()
 
   expect(await queue.get('order-7')).toMatchObject({ state: 'running', priority: 3, data: 20 })
-  expect(await queue.get(`${parcel}-2`)).toMatchObject({ data: 12, progress: 50, attempts: 15 })
-  expect(await queue.get(`${parcel}-3`)).toMatchObject({ state: 'done', result: 33 })
+  expect(await queue.get(`${batch}-2`)).toMatchObject({ data: 12, progress: 50, attempts: 15 })
+  expect(await queue.get(`${batch}-3`)).toMatchObject({ state: 'done', result: 33 })
   const seen: unknown[] = []
   queue.work(({ data, attempt }) => void seen.push([data, attempt]))
   await group.advance(19_000)
@@ -55,7 +55,7 @@ test('a queue of format 1 is read, and its jobs continue', async () => {
   expect(await queue.counts()).toMatchObject({ failed: 1, done: 0, running: 0, maxBytes: 9_000 })
 })
 
-test('a compacted parcel of format 1 is read, and its job can be retried', async () => {
+test('a compacted batch of format 1 is read, and its job can be retried', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   const [queue, session] = [app.queue('q'), await app.session()]
@@ -63,10 +63,10 @@ test('a compacted parcel of format 1 is read, and its job can be retried', async
   const job = `{"at":7,"size":1,"state":"failed","endedMs":${group.clock.now()},"dataBytes":1}`
   await session
     .txn()
-    .create(layout.parcel(parcel), `{"format":1,"priority":0,"bytes":0,"jobs":[${job}]}`)
-    .create(`${layout.data(parcel)}-7.data`, Uint8Array.of(17))
+    .create(layout.batch(batch), `{"format":1,"priority":0,"bytes":0,"jobs":[${job}]}`)
+    .create(`${layout.data(batch)}-7.data`, Uint8Array.of(17))
     .commit()
 
-  expect(await queue.retry(`${parcel}-7`)).toBe(true)
-  expect(await queue.get(`${parcel}-7`)).toMatchObject({ state: 'waiting', data: 17 })
+  expect(await queue.retry(`${batch}-7`)).toBe(true)
+  expect(await queue.get(`${batch}-7`)).toMatchObject({ state: 'waiting', data: 17 })
 })

@@ -19,7 +19,7 @@ import { resultOf } from './result.ts'
 import type { AddAllError, AddedJob, AddOptions, NewJob } from '../types.ts'
 import { refuseBullMqOptions, refuseJobName } from '../bullmq-habits.ts'
 import { addJobs, type PlacedJob } from '../writing/changes.ts'
-import { batchLimits } from '../writing/writer.ts'
+import { transactionLimits } from '../writing/writer.ts'
 import { asPendingWrite } from '../../support/calls/binding.ts'
 
 const addKeys = [...jobKeys, ...callKeys]
@@ -116,7 +116,7 @@ export class Producer {
         const change = addJobs(nextPartOf(checked, added.length))
         const { placed, refusal } = await this.#link.submit(what, change, limits())
         for (const { id, isNew } of placed) added.push({ id, isNew })
-        this.#link.attendance.onAdded()
+        this.#link.noWorkerWarning.onAdded()
         if (refusal !== undefined) throw refusal
       }
       return added
@@ -128,16 +128,16 @@ export class Producer {
   async #addOne(what: string, job: CheckedJob, call: Call | undefined): Promise<PlacedJob> {
     const { placed, refusal } = await withCaller(this.#link.submit(what, addJobs([job]), call))
     if (refusal !== undefined) throw refusal
-    this.#link.attendance.onAdded()
+    this.#link.noWorkerWarning.onAdded()
     return placed[0] as PlacedJob
   }
 }
 
 /** Returns the jobs from `from` on that fit into one transaction. */
 function nextPartOf(jobs: readonly CheckedJob[], from: number): CheckedJob[] {
-  const part = jobs.slice(from, from + batchLimits.jobCount)
+  const part = jobs.slice(from, from + transactionLimits.jobCount)
   let bytes = 0
-  const end = part.findIndex(({ data }) => (bytes += data.length) > batchLimits.bytes)
+  const end = part.findIndex(({ data }) => (bytes += data.length) > transactionLimits.bytes)
   return end === -1 ? part : part.slice(0, Math.max(1, end))
 }
 

@@ -14,15 +14,15 @@ import { inSession } from '../../support/calls/sessions.ts'
 import { orUnknown } from '../../support/writes/unknown-outcome.ts'
 import { checkId, jobStates } from '../arguments.ts'
 import { parsePlace } from '../format/layout.ts'
-import { stateOf } from '../format/parcel.ts'
+import { stateOf } from '../format/job-batch.ts'
 import type { QueueLink } from './queue-link.ts'
 import { countJobsBy } from '../reading/inspection.ts'
-import { getJob, listJobs, parcelsInOrder, type Reading } from '../reading/jobs.ts'
+import { getJob, listJobs, batchesInOrder, type Reading } from '../reading/jobs.ts'
 import type { ClearOptions, QueueControl, StoredJob } from '../types.ts'
-import { clearParcel, removeJob, retryJob, type Change } from '../writing/changes.ts'
+import { clearBatch, removeJob, retryJob, type Change } from '../writing/changes.ts'
 import { asPendingWrite } from '../../support/calls/binding.ts'
 
-const parcelsPerClear = 128
+const batchesPerClear = 128
 const limitBounds = { min: 1, max: 1_000, what: 'a number of jobs' }
 
 export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Result> {
@@ -112,16 +112,16 @@ async function clear(link: QueueLink, options: ClearOptions): Promise<number> {
   const names = await sessions.reading(what, limits(), (signal) =>
     readIn(link, signal, async (reading) => {
       const found: string[] = []
-      for await (const parcels of parcelsInOrder(reading, ''))
-        for (const { name, jobs, createdMs } of parcels)
+      for await (const batches of batchesInOrder(reading, ''))
+        for (const { name, jobs, createdMs } of batches)
           if (jobs.some((job) => stateOf(job, createdMs, reading.nowMs) === state)) found.push(name)
       return found
     }),
   )
   let count = 0
-  for (let at = 0; at < names.length; at += parcelsPerClear) {
-    const some = names.slice(at, at + parcelsPerClear)
-    const counts = some.map((name) => link.submit(what, clearParcel(name, state), limits()))
+  for (let at = 0; at < names.length; at += batchesPerClear) {
+    const some = names.slice(at, at + batchesPerClear)
+    const counts = some.map((name) => link.submit(what, clearBatch(name, state), limits()))
     for (const one of await Promise.all(counts)) count += one
   }
   return count

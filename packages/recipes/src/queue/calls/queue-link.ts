@@ -2,7 +2,7 @@
 import type { Call } from '@conclave/core'
 import { codeOf } from '../../support/error-codes.ts'
 import { WriteQueue } from '../../support/writes/write-queue.ts'
-import { Attendance } from './attendance.ts'
+import { NoWorkerWarning } from './no-worker-warning.ts'
 import { QueueState, type QueueHost } from '../queue-state.ts'
 import type { Change } from '../writing/changes.ts'
 import { QueueWriter } from '../writing/writer.ts'
@@ -16,13 +16,13 @@ const nothing: Change<undefined> = { bytes: 0, apply: () => undefined }
 export class QueueLink {
   readonly state: QueueState
   readonly writer: QueueWriter
-  readonly attendance: Attendance
+  readonly noWorkerWarning: NoWorkerWarning
   readonly #writes: WriteQueue<Change, unknown>
 
   constructor(state: QueueState, writes: WriteQueue<Change, unknown>) {
     this.state = state
     this.writer = new QueueWriter(state)
-    this.attendance = new Attendance(state)
+    this.noWorkerWarning = new NoWorkerWarning(state)
     this.#writes = writes
   }
 
@@ -37,8 +37,8 @@ export class QueueLink {
     return this.#writes.submit(root, what, change, change.bytes, call) as Promise<Result>
   }
 
-  /** Resolves after a transaction that begins after this call, and in which the workers have had a turn. */
-  async requestTurn(): Promise<void> {
+  /** Resolves after a transaction that begins after this call, and in which the workers have had a plan. */
+  async requestWrite(): Promise<void> {
     const { what, layout, host } = this.state
     for (;;) {
       try {

@@ -3,7 +3,7 @@ import { CoordinationError } from '@conclave/core'
 import { unpackValue } from '../../support/encoding/message-pack.ts'
 import { endWatch } from '../../support/ownership/ownership.ts'
 import { formatPlace, type JobPlace } from '../format/layout.ts'
-import { isFinished } from '../format/parcel.ts'
+import { isFinished } from '../format/job-batch.ts'
 import { jobFailedError } from '../job-failed.ts'
 import type { PlacedJob } from '../writing/changes.ts'
 import { jobIn, locateJob, type LocatedJob, type Reading } from '../reading/jobs.ts'
@@ -39,7 +39,7 @@ export async function resultOf(reading: Reading, what: string, added: PlacedJob)
 /** Waits until a job is finished, and returns it. Returns `undefined` once it is gone, removed or replaced. */
 async function whenOver(reading: Reading, place: JobPlace): Promise<LocatedJob | undefined> {
   const { session, layout, signal } = reading
-  const changes = session.watch(layout.parcel(place.parcel), { signal, highWaterMark: 1 })
+  const changes = session.watch(layout.batch(place.batch), { signal, highWaterMark: 1 })
   try {
     await session.sync({ signal })
     for (;;) {

@@ -2,9 +2,9 @@
  * The znodes of a queue. docs/internals/recipes.md has the formats of their data.
  *
  *     (the root)               the format, the options and the pause (settings.ts)
- *     jobs/7/PARCEL            the states of up to 32 jobs (parcel.ts)
- *     data/7/PARCEL            their data, one after the other; written once
- *     data/7/PARCEL-AT.data    the data of one job after `update`, and `.result` its result
+ *     jobs/7/BATCH            the states of up to 32 jobs (job-batch.ts)
+ *     data/7/BATCH            their data, one after the other; written once
+ *     data/7/BATCH-AT.data    the data of one job after `update`, and `.result` its result
  *     ids/7/ID                 the place of the job that holds an id
  *     workers/WORKER           ephemeral: a worker in one session
  *     writers/ID               a writer's receipt, with its share of the size (table/receipt.ts)
@@ -16,9 +16,9 @@ import { nameOf } from '../../table/layout.ts'
 
 export const bucketCount = 64
 
-/** Where a job is stored: its parcel, and the offset of its data there. No place is ever used again. */
+/** Where a job is stored: its batch, and the offset of its data there. No place is ever used again. */
 export interface JobPlace {
-  readonly parcel: string
+  readonly batch: string
   readonly at: number
 }
 
@@ -43,7 +43,7 @@ export class QueueLayout {
     this.clock = `${root}/clock`
   }
 
-  /** The parents of all parcels. */
+  /** The parents of all batches. */
   get buckets(): string[] {
     return bucketsOf(this.jobs)
   }
@@ -55,16 +55,16 @@ export class QueueLayout {
     return [...plain, ...folders, ...folders.flatMap(bucketsOf)]
   }
 
-  parcel(name: string): string {
+  batch(name: string): string {
     return `${this.jobs}/${bucketOf(name)}/${name}`
   }
 
-  data(parcel: string): string {
-    return `${this.root}/data/${bucketOf(parcel)}/${parcel}`
+  data(batch: string): string {
+    return `${this.root}/data/${bucketOf(batch)}/${batch}`
   }
 
-  attachment({ parcel, at }: JobPlace, kind: Attachment): string {
-    return `${this.data(parcel)}-${at}.${kind}`
+  attachment({ batch, at }: JobPlace, kind: Attachment): string {
+    return `${this.data(batch)}-${at}.${kind}`
   }
 
   id(id: string): string {
@@ -76,15 +76,15 @@ export class QueueLayout {
     return `${this.workers}/${name}`
   }
 
-  /** Returns the name of the parcel at a path below `jobs`; `undefined` for a bucket. */
-  parcelAt(path: string): string | undefined {
+  /** Returns the name of the batch at a path below `jobs`; `undefined` for a bucket. */
+  batchAt(path: string): string | undefined {
     const slash = path.lastIndexOf('/')
     return slash > this.jobs.length ? path.slice(slash + 1) : undefined
   }
 }
 
-/** Returns a function that names new parcels. Names sort by time, and those of one function strictly rise. */
-export function parcelNamer(now: () => number, randomHex: string): () => string {
+/** Returns a function that names new batches. Names sort by time, and those of one function strictly rise. */
+export function batchNamer(now: () => number, randomHex: string): () => string {
   let tick = 0
   return () => {
     tick = Math.max(tick + 1, Math.floor(now()) * 1_000)
@@ -93,14 +93,14 @@ export function parcelNamer(now: () => number, randomHex: string): () => string 
 }
 
 /** Returns a place as text. That is also the id of a job that was added without one. */
-export function formatPlace({ parcel, at }: JobPlace): string {
-  return `${parcel}-${at}`
+export function formatPlace({ batch, at }: JobPlace): string {
+  return `${batch}-${at}`
 }
 
 /** Reverses `formatPlace`. Returns `undefined` for any other text. */
 export function parsePlace(text: string): JobPlace | undefined {
-  const [, parcel, at] = /^([\da-z]{20})-(0|[1-9]\d{0,6})$/.exec(text) ?? []
-  return parcel === undefined ? undefined : { parcel, at: Number(at) }
+  const [, batch, at] = /^([\da-z]{20})-(0|[1-9]\d{0,6})$/.exec(text) ?? []
+  return batch === undefined ? undefined : { batch, at: Number(at) }
 }
 
 function bucketOf(name: string): number {

@@ -5,10 +5,10 @@ import { systemClock, type Clock } from '../../support/clock.ts'
 import { decodeName } from '../../support/encoding/names.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { QueueLayout } from '../format/layout.ts'
-import { dueMsOf, stateOf, weightOf } from '../format/parcel.ts'
+import { dueMsOf, stateOf, weightOf } from '../format/job-batch.ts'
 import { defaultSettings, isSetUp, parseSettings } from '../format/settings.ts'
 import type { QueueCounts } from '../types.ts'
-import { forEachParcel } from './parcels.ts'
+import { forEachBatch } from './batches.ts'
 
 /** Returns the queues of the processes that have joined at `group`, such as `/shop`, sorted by path. */
 export async function findQueues(
@@ -50,13 +50,13 @@ export async function countJobsBy(
   const counts = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 }
   let [bytes, oldestMs] = [0, Infinity]
   if (isSetUp(root)) {
-    await forEachParcel(source, layout, { clock, signal }, (parcel) => {
-      bytes += parcel.bytes
-      for (const job of parcel.jobs) {
-        const state = stateOf(job, parcel.createdMs, nowMs)
+    await forEachBatch(source, layout, { clock, signal }, (batch) => {
+      bytes += batch.bytes
+      for (const job of batch.jobs) {
+        const state = stateOf(job, batch.createdMs, nowMs)
         bytes += weightOf(job)
         if (state !== undefined) counts[state] += 1
-        if (state === 'waiting') oldestMs = Math.min(oldestMs, dueMsOf(job, parcel.createdMs))
+        if (state === 'waiting') oldestMs = Math.min(oldestMs, dueMsOf(job, batch.createdMs))
       }
     })
   }

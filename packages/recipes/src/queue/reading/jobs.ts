@@ -6,16 +6,16 @@ import type { Clock } from '../../support/clock.ts'
 import { unpackValue } from '../../support/encoding/message-pack.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
-import { dueMsOf, holdsId, jobAt, stateOf, type Job, type Parcel } from '../format/parcel.ts'
+import { dueMsOf, holdsId, jobAt, stateOf, type Job, type JobBatch } from '../format/job-batch.ts'
 import type { JobPage, ListedJob, QueueJobState, StoredJob } from '../types.ts'
 import {
   dataIn,
   dataPathOf,
-  parcelsPerRead,
+  batchesPerRead,
   readIds,
-  readParcels,
+  readBatches,
   yieldToEventLoop,
-} from './parcels.ts'
+} from './batches.ts'
 
 /** What a read needs. */
 export interface Reading {
@@ -29,7 +29,7 @@ export interface Reading {
 
 export interface LocatedJob {
   readonly place: JobPlace
-  readonly parcel: Parcel
+  readonly batch: JobBatch
   readonly job: Job
 }
 
@@ -52,18 +52,18 @@ export async function jobIn(
   { session, layout, signal }: Reading,
   place: JobPlace,
 ): Promise<LocatedJob | undefined> {
-  const parcel = (await readParcels(session, layout, [place.parcel], { signal })).get(place.parcel)
-  const job = jobAt(parcel?.jobs, place.at)
-  return parcel && job && { place, parcel, job }
+  const batch = (await readBatches(session, layout, [place.batch], { signal })).get(place.batch)
+  const job = jobAt(batch?.jobs, place.at)
+  return batch && job && { place, batch, job }
 }
 
 export async function getJob(reading: Reading, id: string): Promise<StoredJob | undefined> {
   const { session, layout, signal, nowMs } = reading
   for (let missedZxid: number | undefined; ;) {
     const found = await locateJob(reading, id)
-    const listed = found && listedJobOf(found.parcel, found.job, nowMs)
+    const listed = found && listedJobOf(found.batch, found.job, nowMs)
     if (found === undefined || listed === undefined) return undefined
-    const { place, parcel, job } = found
+    const { place, batch, job } = found
     const paths = [dataPathOf(layout, place, job), layout.attachment(place, 'result')]
     const [data, result] = await findEach(session, paths, { signal })
     const isResultGone = job.resultBytes !== undefined && result === undefined
@@ -72,8 +72,8 @@ export async function getJob(reading: Reading, id: string): Promise<StoredJob | 
       return { ...listed, data: unpackValue(dataIn(data.data, job)), result: value }
     }
     // The job has gone meanwhile, and another may have its id.
-    if (missedZxid === parcel.mzxid) return undefined
-    missedZxid = parcel.mzxid
+    if (missedZxid === batch.mzxid) return undefined
+    missedZxid = batch.mzxid
   }
 }
 
@@ -84,24 +84,24 @@ export async function listJobs(
   const { state, after, limit } = options
   const jobs: ListedJob[] = []
   let last = ''
-  for await (const parcels of parcelsInOrder(reading, after?.parcel ?? '')) {
-    for (const parcel of parcels) {
-      for (const job of parcel.jobs) {
-        if (parcel.name === after?.parcel && job.at <= after.at) continue
-        if (state !== undefined && stateOf(job, parcel.createdMs, reading.nowMs) !== state) continue
-        const listed = listedJobOf(parcel, job, reading.nowMs)
+  for await (const batches of batchesInOrder(reading, after?.batch ?? '')) {
+    for (const batch of batches) {
+      for (const job of batch.jobs) {
+        if (batch.name === after?.batch && job.at <= after.at) continue
+        if (state !== undefined && stateOf(job, batch.createdMs, reading.nowMs) !== state) continue
+        const listed = listedJobOf(batch, job, reading.nowMs)
         if (listed === undefined) continue
         if (jobs.length === limit) return { jobs, next: last }
         jobs.push(listed)
-        last = formatPlace({ parcel: parcel.name, at: job.at })
+        last = formatPlace({ batch: batch.name, at: job.at })
       }
     }
   }
   return { jobs, next: undefined }
 }
 
-/** Yields the parcels from a name on, some at a time, in the order of their names. It reads only the names of the rest. */
-export async function* parcelsInOrder(reading: Reading, from: string): AsyncGenerator<Parcel[]> {
+/** Yields the batches from a name on, some at a time, in the order of their names. It reads only the names of the rest. */
+export async function* batchesInOrder(reading: Reading, from: string): AsyncGenerator<JobBatch[]> {
   const { session, layout, clock, signal } = reading
   if (!(await session.exists(layout.jobs, { read: 'linearizable', signal }))) return
   const lists = layout.buckets.map(async (bucket) => {
@@ -109,22 +109,22 @@ export async function* parcelsInOrder(reading: Reading, from: string): AsyncGene
     return all?.filter((name) => name >= from) ?? []
   })
   const names = (await Promise.all(lists)).flat().sort()
-  for (let at = 0; at < names.length; at += parcelsPerRead) {
-    if (at % (8 * parcelsPerRead) === 0 && at > 0) await yieldToEventLoop(clock)
-    const some = await readParcels(session, layout, names.slice(at, at + parcelsPerRead), {
+  for (let at = 0; at < names.length; at += batchesPerRead) {
+    if (at % (8 * batchesPerRead) === 0 && at > 0) await yieldToEventLoop(clock)
+    const some = await readBatches(session, layout, names.slice(at, at + batchesPerRead), {
       signal,
     })
-    yield [...some.values()].filter((parcel) => parcel !== undefined)
+    yield [...some.values()].filter((batch) => batch !== undefined)
   }
 }
 
-function listedJobOf(parcel: Parcel, job: Job, nowMs: number): ListedJob | undefined {
-  const { name, priority, createdMs } = parcel
+function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob | undefined {
+  const { name, priority, createdMs } = batch
   const state = stateOf(job, createdMs, nowMs)
   if (state === undefined) return undefined
   const { key, attempts = 0, endedMs, error, progress } = job
   return {
-    id: job.id ?? formatPlace({ parcel: name, at: job.at }),
+    id: job.id ?? formatPlace({ batch: name, at: job.at }),
     state,
     key,
     priority,

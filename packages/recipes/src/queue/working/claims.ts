@@ -1,24 +1,24 @@
-/** The jobs that one worker has claimed, from the commit of each claim to that of its end. They outlast its shifts. */
+/** The jobs that one worker has claimed, from the commit of each claim to that of its end. They outlast its worker sessions. */
 import { Fifo, TransientSet } from '@conclave/core/internal'
 import type { RecordedError } from '../../jobs/runs/run-record.ts'
 import type { LinkedSignal } from '../../support/abort-signals.ts'
 import type { Binding } from '../../support/calls/binding.ts'
 import type { JobPlace } from '../format/layout.ts'
-import type { Job, RetryRules } from '../format/parcel.ts'
+import type { Job, RetryRules } from '../format/job-batch.ts'
 import { isSuspect, type End } from '../transitions.ts'
-import type { Shift } from './shift.ts'
+import type { WorkerSession } from './worker-session.ts'
 
 /** For each job that was shorter than a commit, `perJob` more are claimed than there are free slots. */
-const claimingAhead = { perJob: 2, maxCount: 512 }
+const prefetch = { perJob: 2, maxCount: 512 }
 
 export interface Claim {
-  readonly shift: Shift
+  readonly workerSession: WorkerSession
   readonly place: JobPlace
   /** As the claim has stored it. */
   readonly job: Job
   readonly rules: RetryRules
   /** True if there was no free slot for it. */
-  readonly isAhead: boolean
+  readonly isPrefetched: boolean
   /** These are known after the commit. */
   zxid: number
   plannedMs: number
@@ -43,7 +43,7 @@ export class Claims {
   readonly progressed = new Set<Claim>()
   /** Those whose ends are not stored yet, oldest first. */
   ended: Claim[] = []
-  aheadCount = 0
+  prefetchCount = 0
   suspectCount = 0
 
   get isEmpty(): boolean {
@@ -75,17 +75,18 @@ export class Claims {
     }
   }
 
-  /** Sets how many jobs to claim ahead, from the ends that are about to be stored. */
+  /** Sets how many jobs to prefetch, from the ends that are about to be stored. */
   pace(commitMs: number): void {
     if (this.ended.length === 0) return
     const shortCount = this.ended.reduce((sum, { ranMs }) => sum + Number(ranMs < commitMs), 0)
-    this.aheadCount = Math.min(claimingAhead.perJob * shortCount, claimingAhead.maxCount)
+    this.prefetchCount = Math.min(prefetch.perJob * shortCount, prefetch.maxCount)
   }
 
-  /** Returns the number of held jobs of each shift. */
-  countByShift(): Map<string, number> {
+  /** Returns the number of held jobs of each worker session. */
+  countByWorkerSession(): Map<string, number> {
     const counts = new Map<string, number>()
-    for (const { shift } of this.held) counts.set(shift.name, (counts.get(shift.name) ?? 0) + 1)
+    for (const { workerSession } of this.held)
+      counts.set(workerSession.name, (counts.get(workerSession.name) ?? 0) + 1)
     return counts
   }
 }

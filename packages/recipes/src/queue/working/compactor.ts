@@ -1,13 +1,13 @@
 /**
- * Compacts the sparse parcels of a worker's share, some at a time. It submits them like calls, and not in the worker's
- * turn: a compaction creates znodes, so a full memory or a quota can refuse it, which must not hold up the ends of jobs.
+ * Compacts the sparse batches of a worker's share, some at a time. It submits them like calls, and not in the worker's
+ * plan: a compaction creates znodes, so a full memory or a quota can refuse it, which must not hold up the ends of jobs.
  */
 import { findEach } from '../../support/calls/find-each.ts'
 import type { QueueState } from '../queue-state.ts'
-import { compactParcel, type Change } from '../writing/changes.ts'
-import type { Shift } from './shift.ts'
+import { compactBatch, type Change } from '../writing/changes.ts'
+import type { WorkerSession } from './worker-session.ts'
 
-const parcelsPerRound = 32
+const batchesPerRound = 32
 /** The pause after a round that has compacted nothing. */
 const pauseMs = 10_000
 
@@ -27,12 +27,12 @@ export class Compactor {
   }
 
   /** Begins a round if one is due. Returns the local time at which to call this again. */
-  step(shift: Shift | undefined): number {
-    if (shift?.index?.hasSparse !== true || shift.over.aborted) return Infinity
+  step(workerSession: WorkerSession | undefined): number {
+    if (workerSession?.index?.hasSparse !== true || workerSession.over.aborted) return Infinity
     if (this.#nextMs <= this.#state.clock.localMs) {
       this.#nextMs = Infinity
-      void this.#compact(shift, shift.index.sparse(parcelsPerRound))
-        // The parcels stay as they are, which only costs room.
+      void this.#compact(workerSession, workerSession.index.sparse(batchesPerRound))
+        // The batches stay as they are, which only costs room.
         .catch(() => false)
         .then((hasCompacted) => {
           this.#nextMs = this.#state.clock.localMs + (hasCompacted ? 0 : pauseMs)
@@ -42,13 +42,13 @@ export class Compactor {
     return this.#nextMs
   }
 
-  async #compact({ session }: Shift, names: readonly string[]): Promise<boolean> {
+  async #compact({ session }: WorkerSession, names: readonly string[]): Promise<boolean> {
     const paths = names.map((name) => this.#state.layout.data(name))
     const found = await findEach(session, paths)
     // The callback is async because `submit` can throw, which would leave the earlier promises unhandled.
     const results = names.map(async (name, at) => {
       const data = found[at]?.data
-      return data !== undefined && (await this.#submit(compactParcel(name, data)))
+      return data !== undefined && (await this.#submit(compactBatch(name, data)))
     })
     return (await Promise.all(results)).includes(true)
   }

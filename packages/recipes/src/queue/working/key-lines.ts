@@ -1,6 +1,6 @@
 /**
- * For each key, the *line* of the parcels that have an unfinished job of it, oldest first. Only the first may start one.
- * A line is a linked list, because one key can have all jobs of a queue, and a parcel can leave from the middle.
+ * For each key, the *line* of the batches that have an unfinished job of it, oldest first. Only the first may start one.
+ * A line is a linked list, because one key can have all jobs of a queue, and a batch can leave from the middle.
  */
 import { TransientMap } from '@conclave/core/internal'
 

@@ -15,7 +15,7 @@ import type { QueueJob } from '../types.ts'
 import type { Claim } from './claims.ts'
 import { Fatal, Later, RunningJob, type JobHost } from './running-job.ts'
 
-/** An error is stored in its parcel, which each claim and end of 31 other jobs writes again. */
+/** An error is stored in its batch, which each claim and end of 31 other jobs writes again. */
 const maxErrorBytes = 2_048
 
 /** What the attempts of a worker share. */
@@ -32,10 +32,10 @@ export function idOf({ job, place }: Pick<Claim, 'job' | 'place'>): string {
 /** Runs a claimed job. Never rejects. */
 export async function runJob(claim: Claim, context: RunContext): Promise<End> {
   const { state, rules, supervisor } = context
-  const { session, stopping } = claim.shift
+  const { session, stopping } = claim.workerSession
   const id = idOf(claim)
   const name = `job ${id} of ${state.what}`
-  const signal = (claim.signal = claim.shift.newSignal())
+  const signal = (claim.signal = claim.workerSession.newSignal())
   if (signal.aborted) return { type: 'released' }
   const binding = (claim.binding = new Binding(name, { session, signal }))
   const onError = (error: unknown): void => {

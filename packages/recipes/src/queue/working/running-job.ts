@@ -59,7 +59,7 @@ export class RunningJob implements QueueJob {
     this.attempt = claim.job.attempts ?? 1
     this.plannedAt = new Date(claim.plannedMs)
     this.token = BigInt(claim.zxid)
-    this.proof = { path: claim.shift.path, version: 0 }
+    this.proof = { path: claim.workerSession.path, version: 0 }
     this.progress = (value) => reportProgress(claim, value, host)
     this.update = (data) => host.update(claim, data)
     this.#signal = signal

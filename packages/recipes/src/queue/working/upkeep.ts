@@ -3,32 +3,32 @@
  * is up. Workers do not coordinate that. If two try at once, one meets a conflict, and finds nothing left to do.
  */
 import { warn } from '@conclave/runtime'
-import { expiryOf, type Job } from '../format/parcel.ts'
+import { expiryOf, type Job } from '../format/job-batch.ts'
 import type { JobPlace } from '../format/layout.ts'
 import { orphaned } from '../transitions.ts'
 import type { Draft } from '../writing/draft.ts'
-import type { ParcelIndex } from './parcel-index.ts'
+import type { JobIndex } from './job-index.ts'
 import { idOf } from './run-job.ts'
 
 /** After a warning, further drops are summed up for this long. */
 const reportEveryMs = 60_000
 
 /** A job that the upkeep has changed. */
-export interface Tended {
+export interface JobRecord {
   readonly place: JobPlace
   readonly job: Job
 }
 
-/** Returns the jobs that have failed by these deaths. */
+/** Returns the jobs that have failed by these crashes. */
 export function freeOrphans(
   draft: Draft,
-  index: ParcelIndex,
+  index: JobIndex,
   isDead: (worker: string) => boolean,
-): Tended[] {
-  const failed: Tended[] = []
-  index.forEachRunning(({ at, worker = '' }, parcel) => {
+): JobRecord[] {
+  const failed: JobRecord[] = []
+  index.forEachRunning(({ at, worker = '' }, batch) => {
     if (!isDead(worker) || !draft.hasRoomFor(0)) return
-    const place = { parcel, at }
+    const place = { batch, at }
     const job = draft.job(place)
     if (job?.state !== 'running' || job.worker !== worker) return
     const next = orphaned(job, draft.nowMs)
@@ -39,13 +39,13 @@ export function freeOrphans(
 }
 
 /** Returns the failed jobs among those that it deletes. */
-export function dropExpired(draft: Draft, index: ParcelIndex): Tended[] {
-  const dropped: Tended[] = []
+export function dropExpired(draft: Draft, index: JobIndex): JobRecord[] {
+  const dropped: JobRecord[] = []
   const isExpired = (job: Job): boolean => expiryOf(job) <= draft.nowMs
   for (const { name } of index.expired(draft.nowMs)) {
     if (!draft.hasRoomFor(0)) break
-    for (const job of draft.parcel(name)?.jobs.filter(isExpired) ?? []) {
-      const place = { parcel: name, at: job.at }
+    for (const job of draft.batch(name)?.jobs.filter(isExpired) ?? []) {
+      const place = { batch: name, at: job.at }
       draft.put(place, undefined)
       if (job.state === 'failed') dropped.push({ place, job })
     }
@@ -57,7 +57,7 @@ export function dropExpired(draft: Draft, index: ParcelIndex): Tended[] {
 export class DropReports {
   readonly #what: string
   #count = 0
-  #last: Tended | undefined
+  #last: JobRecord | undefined
   #reportedMs = -Infinity
 
   constructor(what: string) {
@@ -69,7 +69,7 @@ export class DropReports {
     return this.#count === 0 ? Infinity : this.#reportedMs + reportEveryMs
   }
 
-  add(dropped: readonly Tended[]): void {
+  add(dropped: readonly JobRecord[]): void {
     this.#count += dropped.length
     this.#last = dropped.at(-1) ?? this.#last
   }

@@ -1,5 +1,5 @@
 /**
- * The worker of one queue in one app. Its loop starts the claimed jobs, and asks the writer for a turn whenever there is
+ * The worker of one queue in one app. Its loop starts the claimed jobs, and asks the writer for a plan whenever there is
  * something to store or to claim. It outlasts sessions, so that it can report the end of a job in the next one.
  */
 import { CoordinationError, type Session } from '@conclave/core'
@@ -14,26 +14,26 @@ import type { Supervisor } from '../../support/ownership/supervisor.ts'
 import type { Problem } from '../../support/problem.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import type { WorkerRules } from '../arguments.ts'
-import type { Parcel } from '../format/parcel.ts'
+import type { JobBatch } from '../format/job-batch.ts'
 import { jobFailedError } from '../job-failed.ts'
 import type { QueueState } from '../queue-state.ts'
-import type { Parcels } from '../reading/parcels.ts'
+import type { Batches } from '../reading/batches.ts'
 import type { QueueJob } from '../types.ts'
 import type { Draft } from '../writing/draft.ts'
 import { isAboutSize } from '../writing/refusals.ts'
-import type { Participant, Turn } from '../writing/writer.ts'
+import type { Participant, Plan } from '../writing/writer.ts'
 import { correctedUsage, waitMsOf } from './agenda.ts'
 import { Claims, type Claim } from './claims.ts'
 import { Compactor, type Submit } from './compactor.ts'
 import { idOf, runJob, storedError, type RunContext } from './run-job.ts'
-import { Shift } from './shift.ts'
-import { WorkerTurn, type TurnResult } from './turn.ts'
-import { DropReports, type Tended } from './upkeep.ts'
+import { WorkerSession } from './worker-session.ts'
+import { WorkerPlan, type PlanResult } from './worker-plan.ts'
+import { DropReports, type JobRecord } from './upkeep.ts'
 
-/** A job that was claimed ahead is returned if it has not started by then. */
-const maxAheadMs = 100
+/** A job that was prefetched is returned if it has not started by then. */
+const maxPrefetchMs = 100
 const progressEveryMs = 1_000
-/** The pause after the ensemble has refused a turn. */
+/** The pause after the ensemble has refused a plan. */
 const refusedMs = 1_000
 /** While other workers have a share of `maxRunning`, one pauses for some commits after so many, so that they can give it back. */
 const yielding = { afterCount: 16, forCount: 3 }
@@ -45,7 +45,7 @@ export interface WorkerDependencies {
   readonly state: QueueState
   readonly grace: Grace
   /** Resolves after the writer's next transaction, or its next look at the worker. */
-  readonly requestTurn: () => Promise<unknown>
+  readonly requestWrite: () => Promise<unknown>
   readonly update: RunContext['update']
   readonly submit: Submit
 }
@@ -60,19 +60,19 @@ export class QueueWorker implements Participant {
   readonly #wakeup: Wakeup
   readonly #drops: DropReports
   readonly #compactor: Compactor
-  #shift: Shift | undefined
-  #shiftCount = 0
+  #workerSession: WorkerSession | undefined
+  #sessionCount = 0
   #context: RunContext | undefined
   #runnerCount = 0
   #isStopping = false
-  #hasRequestedTurn = false
+  #hasRequestedWrite = false
   /** Set while there are claims. It resolves when all their ends are stored. */
   #busy: { readonly ended: Promise<void>; readonly end: () => void } | undefined
   /** Counts the starts and ends of jobs. */
   #stepCount = 0
   #commitMs = 0
   #commitCount = 0
-  /** Local times: before which no turn is requested, and before which no progress is stored. */
+  /** Local times: before which no plan is requested, and before which no progress is stored. */
   #resumeMs = -Infinity
   #progressMs = -Infinity
   #timer: { readonly atMs: number; readonly cancel: () => void } | undefined
@@ -94,7 +94,7 @@ export class QueueWorker implements Participant {
     this.#compactor = new Compactor(state, dependencies.submit, this.#wakeup.wake)
   }
 
-  /** The failure of the last job or turn, or else a disagreement about the options. */
+  /** The failure of the last job or plan, or else a disagreement about the options. */
   get problem(): Problem | undefined {
     const error = this.#failure ?? this.#state.disagreement
     return error === undefined ? undefined : { type: 'failing', error }
@@ -119,7 +119,7 @@ export class QueueWorker implements Participant {
       over.abort(undefined)
       this.#wakeup.wake()
     })
-    while (!over.aborted || this.#busy !== undefined || this.#hasRequestedTurn) {
+    while (!over.aborted || this.#busy !== undefined || this.#hasRequestedWrite) {
       this.#step()
       await this.#wakeup.wait(Infinity)
     }
@@ -129,18 +129,22 @@ export class QueueWorker implements Participant {
 
   /** Works in one session, until the signal aborts. */
   async workIn(session: Session, signal: AbortSignal, supervisor: Supervisor): Promise<void> {
-    const name = `${this.#id}${(this.#shiftCount += 1)}`
-    const shift = new Shift(this.#state, { name, session, signal }, this.#wakeup.wake)
-    this.#shift = shift
+    const name = `${this.#id}${(this.#sessionCount += 1)}`
+    const workerSession = new WorkerSession(
+      this.#state,
+      { name, session, signal },
+      this.#wakeup.wake,
+    )
+    this.#workerSession = workerSession
     this.#context ??= this.#contextWith(supervisor)
     try {
-      await orAborted(shift.follow(), shift.over)
+      await orAborted(workerSession.follow(), workerSession.over)
     } finally {
-      // If the session has ended, the jobs that still run must not keep the next shift waiting.
+      // If the session has ended, the jobs that still run must not keep the next worker session waiting.
       await orAborted(this.#drain(), session.alive)
-        .then(() => shift.leave())
+        .then(() => workerSession.leave())
         .catch(() => undefined)
-      this.#shift = undefined
+      this.#workerSession = undefined
     }
   }
 
@@ -152,42 +156,42 @@ export class QueueWorker implements Participant {
     }
   }
 
-  unknownParcels(): string[] {
+  unknownBatches(): string[] {
     const { ended, progressed } = this.#claims
     const isUnknown = ({ place, zxid }: Claim): boolean =>
-      (this.parcel(place.parcel)?.mzxid ?? -1) < zxid
-    return [...ended, ...progressed].filter(isUnknown).map(({ place }) => place.parcel)
+      (this.batch(place.batch)?.mzxid ?? -1) < zxid
+    return [...ended, ...progressed].filter(isUnknown).map(({ place }) => place.batch)
   }
 
-  parcel(name: string): Parcel | undefined {
-    return this.#shift?.index?.parcel(name)
+  batch(name: string): JobBatch | undefined {
+    return this.#workerSession?.index?.batch(name)
   }
 
-  onParcels(parcels: Parcels): void {
-    for (const [name, parcel] of parcels) this.#shift?.index?.onSeen(name, parcel)
+  onBatches(batches: Batches): void {
+    for (const [name, batch] of batches) this.#workerSession?.index?.onSeen(name, batch)
     this.#wakeup.wake()
   }
 
-  beginTurn(draft: Draft, session: Session): Turn {
+  beginPlan(draft: Draft, session: Session): Plan {
     const [state, claims] = [this.#state, this.#claims]
     const { localMs } = state.clock
-    const shift = this.#shift?.session === session ? this.#shift : undefined
+    const workerSession = this.#workerSession?.session === session ? this.#workerSession : undefined
     const storesProgress = claims.progressed.size > 0 && localMs >= this.#progressMs
     claims.pace(this.#commitMs)
     const context = {
       state,
       rules: this.#rules,
       claims,
-      shift,
-      mayClaim: this.#mayClaim(shift) && localMs >= this.#resumeMs,
+      workerSession,
+      mayClaim: this.#mayClaim(workerSession) && localMs >= this.#resumeMs,
       storesProgress,
-      correctedUsage: () => correctedUsage(state, claims, this.#id, shift),
-      onDone: (result: TurnResult) => {
+      correctedUsage: () => correctedUsage(state, claims, this.#id, workerSession),
+      onDone: (result: PlanResult) => {
         if (storesProgress) this.#progressMs = localMs + progressEveryMs
-        this.#onTurnDone(result)
+        this.#onPlanDone(result)
       },
     }
-    return new WorkerTurn(context, draft, session)
+    return new WorkerPlan(context, draft, session)
   }
 
   onRefused(error: unknown): void {
@@ -213,29 +217,37 @@ export class QueueWorker implements Participant {
     }
     if (this.#drops.nextMs <= localMs) this.#drops.report(localMs)
     let waitMs = Infinity
-    if (!this.#hasRequestedTurn) {
-      const facts = { state, claims, rules: this.#rules, workerId: this.#id, shift: this.#shift }
-      const turnMs = waitMsOf(facts, this.#mayClaim(this.#shift), this.#progressMs)
-      waitMs = Math.max(turnMs, this.#resumeMs - localMs)
-      if (waitMs <= 0) void this.#requestTurn()
+    if (!this.#hasRequestedWrite) {
+      const facts = {
+        state,
+        claims,
+        rules: this.#rules,
+        workerId: this.#id,
+        workerSession: this.#workerSession,
+      }
+      const dueMs = waitMsOf(facts, this.#mayClaim(this.#workerSession), this.#progressMs)
+      waitMs = Math.max(dueMs, this.#resumeMs - localMs)
+      if (waitMs <= 0) void this.#requestWrite()
     }
-    const returnMs = (claims.unstarted.first?.claimedMs ?? Infinity) + maxAheadMs
-    const upkeepMs = Math.min(this.#compactor.step(this.#shift), this.#drops.nextMs)
-    this.#wakeAt(Math.min(waitMs > 0 ? localMs + waitMs : Infinity, returnMs, upkeepMs))
+    const redueMs = (claims.unstarted.first?.claimedMs ?? Infinity) + maxPrefetchMs
+    const upkeepMs = Math.min(this.#compactor.step(this.#workerSession), this.#drops.nextMs)
+    this.#wakeAt(Math.min(waitMs > 0 ? localMs + waitMs : Infinity, redueMs, upkeepMs))
   }
 
   /** Starts the claims that have a slot, returns those that should not wait, and aborts those that were removed. */
   #review(localMs: number): void {
     const { unstarted, held } = this.#claims
-    for (const { job, place } of held.size > 0 ? (this.#shift?.index?.discarded() ?? []) : []) {
+    for (const { job, place } of held.size > 0
+      ? (this.#workerSession?.index?.discarded() ?? [])
+      : []) {
       for (const claim of held) {
-        if (claim.place.parcel !== place.parcel || claim.place.at !== place.at) continue
+        if (claim.place.batch !== place.batch || claim.place.at !== place.at) continue
         if (claim.signal === undefined) claim.data = undefined
         else if (job.fate === 'removed')
           claim.signal.abort(new CoordinationError('NO_NODE', `job ${idOf(claim)} was removed`))
       }
     }
-    while (unstarted.first !== undefined && this.#isSpoiled(unstarted.first, localMs))
+    while (unstarted.first !== undefined && this.#shouldRelease(unstarted.first, localMs))
       this.#claims.end(unstarted.shift() as Claim, { type: 'released' })
     while (this.#runnerCount < this.#rules.concurrency && unstarted.size > 0) void this.#runAll()
   }
@@ -247,7 +259,7 @@ export class QueueWorker implements Participant {
     let { localMs } = clock
     for (let claim; (claim = claims.unstarted.shift());) {
       this.#stepCount += 1
-      if (this.#isSpoiled(claim, localMs)) claims.end(claim, { type: 'released' })
+      if (this.#shouldRelease(claim, localMs)) claims.end(claim, { type: 'released' })
       else {
         const end = await runJob(claim, this.#context as RunContext)
         const startMs = localMs
@@ -258,35 +270,38 @@ export class QueueWorker implements Participant {
         else if (end.type === 'failed' && end.retryMs === undefined)
           this.#onFailed(claim, end.error, end.isInterrupted === true)
       }
-      if (!this.#hasRequestedTurn) this.#wakeup.wake()
+      if (!this.#hasRequestedWrite) this.#wakeup.wake()
     }
     this.#runnerCount -= 1
   }
 
   /** Returns true if a claim that has not started should be returned. */
-  #isSpoiled({ shift, data, isAhead, claimedMs }: Claim, localMs: number): boolean {
-    if (data === undefined || !this.#mayStart(shift)) return true
-    return isAhead && localMs - claimedMs >= maxAheadMs
+  #shouldRelease(
+    { workerSession, data, isPrefetched, claimedMs }: Claim,
+    localMs: number,
+  ): boolean {
+    if (data === undefined || !this.#mayStart(workerSession)) return true
+    return isPrefetched && localMs - claimedMs >= maxPrefetchMs
   }
 
   /** Leaves out whether the session is certain, which takes a look at the clock. `runJob` has to check that anyway. */
-  #mayStart(shift: Shift): boolean {
+  #mayStart(workerSession: WorkerSession): boolean {
     if (this.#isStopping || this.#dependencies.grace.hasBegun) return false
-    return !shift.over.aborted && !this.#state.settings.value.isPaused
+    return !workerSession.over.aborted && !this.#state.settings.value.isPaused
   }
 
-  #mayClaim(shift: Shift | undefined): boolean {
-    return shift !== undefined && this.#mayStart(shift) && shift.isCertain
+  #mayClaim(workerSession: WorkerSession | undefined): boolean {
+    return workerSession !== undefined && this.#mayStart(workerSession) && workerSession.isCertain
   }
 
-  async #requestTurn(): Promise<void> {
-    this.#hasRequestedTurn = true
-    await this.#dependencies.requestTurn().catch((error: unknown) => this.onRefused(error))
-    this.#hasRequestedTurn = false
+  async #requestWrite(): Promise<void> {
+    this.#hasRequestedWrite = true
+    await this.#dependencies.requestWrite().catch((error: unknown) => this.onRefused(error))
+    this.#hasRequestedWrite = false
     this.#wakeup.wake()
   }
 
-  #onTurnDone({ claims, failed, dropped, commitMs }: TurnResult): void {
+  #onPlanDone({ claims, failed, dropped, commitMs }: PlanResult): void {
     const { clock } = this.#state
     if (commitMs !== undefined) this.#onCommit(commitMs)
     for (const claim of claims) this.#claims.add(claim)
@@ -305,12 +320,12 @@ export class QueueWorker implements Participant {
     if (Object.keys(usage.value.running).some((name) => !name.startsWith(this.#id)))
       this.#resumeMs = Math.max(
         this.#resumeMs,
-        clock.localMs + Math.min(yielding.forCount * Math.max(commitMs, 1), maxAheadMs),
+        clock.localMs + Math.min(yielding.forCount * Math.max(commitMs, 1), maxPrefetchMs),
       )
   }
 
   /** Notes a final failure. `isUnreported` if no function has thrown its cause. */
-  #onFailed(job: Tended, cause: RecordedError | undefined, isUnreported: boolean): void {
+  #onFailed(job: JobRecord, cause: RecordedError | undefined, isUnreported: boolean): void {
     const { host, what } = this.#state
     this.#failure = asNotice(jobFailedError(idOf(job), what, cause))
     if (isUnreported) host.onError(this.#failure, `job ${idOf(job)} of ${what}`)
@@ -328,7 +343,7 @@ export class QueueWorker implements Participant {
   async #drain(): Promise<void> {
     do {
       await this.#busy?.ended
-      await this.#dependencies.requestTurn()
+      await this.#dependencies.requestWrite()
     } while (this.#busy !== undefined)
   }
 

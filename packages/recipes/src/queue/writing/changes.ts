@@ -2,7 +2,7 @@
 import { CoordinationError } from '@conclave/core'
 import type { CheckedJob } from '../arguments.ts'
 import { formatPlace, parsePlace, type JobPlace } from '../format/layout.ts'
-import { isSparse, stateOf, weightOf, type Job, type JobTerms } from '../format/parcel.ts'
+import { isSparse, stateOf, weightOf, type Job, type JobTerms } from '../format/job-batch.ts'
 import { discarded } from '../transitions.ts'
 import type { AddedJob, QueueJobState } from '../types.ts'
 import type { Draft } from './draft.ts'
@@ -24,10 +24,10 @@ export interface Change<Result = unknown> {
   readonly bytes: number
   /** The jobs that it adds, if it is an `add`. */
   readonly adds?: readonly CheckedJob[]
-  /** What must be read first: the job with an id, the data of that job, or a parcel. */
+  /** What must be read first: the job with an id, the data of that job, or a batch. */
   readonly id?: string
   readonly needsData?: boolean
-  readonly parcel?: string
+  readonly batch?: string
   /** True if nobody waits for it. It is the first to fail when its transaction is refused. */
   readonly isOptional?: true
   readonly apply: (draft: Draft, context: ChangeContext) => Result
@@ -126,7 +126,7 @@ export function retryJob(id: string): Change<boolean> {
       const data = found?.state === 'failed' ? dataOf(found.place) : undefined
       if (found === undefined || data === undefined) return false
       const { key, keepMs, retry } = found.job
-      const priority = draft.parcel(found.place.parcel)?.priority ?? 0
+      const priority = draft.batch(found.place.batch)?.priority ?? 0
       draft.put(found.place, undefined)
       draft.add(data, priority, { id, key, keepMs, retry })
       return true
@@ -134,31 +134,31 @@ export function retryJob(id: string): Change<boolean> {
   }
 }
 
-/** Removes the jobs of one parcel that are in a state, and returns their number. */
-export function clearParcel(parcel: string, state: QueueJobState): Change<number> {
+/** Removes the jobs of one batch that are in a state, and returns their number. */
+export function clearBatch(batch: string, state: QueueJobState): Change<number> {
   return {
-    parcel,
+    batch,
     bytes: 0,
     apply(draft) {
-      const createdMs = draft.createdMsOf(parcel)
-      const jobs = draft.parcel(parcel)?.jobs ?? []
+      const createdMs = draft.createdMsOf(batch)
+      const jobs = draft.batch(batch)?.jobs ?? []
       const cleared = jobs.filter((job) => stateOf(job, createdMs, draft.nowMs) === state)
-      for (const job of cleared) draft.put({ parcel, at: job.at }, discarded(job, 'removed'))
+      for (const job of cleared) draft.put({ batch, at: job.at }, discarded(job, 'removed'))
       return cleared.length
     },
   }
 }
 
-/** Frees the data of the jobs that have left a parcel. Returns false unless that is still sparse. */
-export function compactParcel(parcel: string, data: Uint8Array): Change<boolean> {
+/** Frees the data of the jobs that have left a batch. Returns false unless that is still sparse. */
+export function compactBatch(batch: string, data: Uint8Array): Change<boolean> {
   return {
-    parcel,
+    batch,
     bytes: data.length,
     isOptional: true,
     apply(draft) {
-      const content = draft.parcel(parcel)
+      const content = draft.batch(batch)
       if (content === undefined || !isSparse(content)) return false
-      draft.compact(parcel, data)
+      draft.compact(batch, data)
       return true
     },
   }
@@ -167,7 +167,7 @@ export function compactParcel(parcel: string, data: Uint8Array): Change<boolean>
 /** Replaces the data of a job. Returns false unless `worker` still runs it. */
 export function updateData(place: JobPlace, worker: string, data: Uint8Array): Change<boolean> {
   return {
-    parcel: place.parcel,
+    batch: place.batch,
     bytes: data.length,
     apply(draft) {
       const job = draft.job(place)
@@ -195,5 +195,5 @@ function find(draft: Draft, id: string): Found | undefined {
 
 function foundAt(draft: Draft, place: JobPlace | undefined): Found | undefined {
   const job = place && draft.job(place)
-  return job && { place, job, state: stateOf(job, draft.createdMsOf(place.parcel), draft.nowMs) }
+  return job && { place, job, state: stateOf(job, draft.createdMsOf(place.batch), draft.nowMs) }
 }

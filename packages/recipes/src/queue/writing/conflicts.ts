@@ -11,7 +11,7 @@ const maxOddCount = 100
 export class Conflicts {
   #count = 0
   #oddCount = 0
-  #isModest = false
+  #skipsClaims = false
 
   /** The longest wait before the next draft. */
   get backoffMs(): number {
@@ -23,7 +23,7 @@ export class Conflicts {
     if (!isConflict(error)) return false
     this.#count += 1
     this.#oddCount = codeOf(error) === 'BAD_VERSION' ? 0 : this.#oddCount + 1
-    this.#isModest = this.#count >= promptCount
+    this.#skipsClaims = this.#count >= promptCount
     return this.#oddCount <= maxOddCount
   }
 
@@ -31,10 +31,10 @@ export class Conflicts {
    * Returns true if the next draft should have no claims and no upkeep. Workers compete for those, and one that is
    * nearer to the leader can win every time. The adds and ends beside them would then never be stored.
    */
-  takeModesty(): boolean {
-    const isModest = this.#isModest
-    this.#isModest = false
-    return isModest
+  shouldSkipClaims(): boolean {
+    const skipsClaims = this.#skipsClaims
+    this.#skipsClaims = false
+    return skipsClaims
   }
 
   reset(): void {

@@ -2,22 +2,22 @@
  * The changes of one transaction, before it is sent. It is pure: later changes see earlier ones, and a draft that
  * meets a conflict is thrown away.
  *
- * Invariant: the znode of an id, and the attachments of a job, change only together with the job's parcel. So the
- * parcel's version guards them all.
+ * Invariant: the znode of an id, and the attachments of a job, change only together with the job's batch. So the
+ * batch's version guards them all.
  */
 import type { Attachment, JobPlace } from '../format/layout.ts'
 import {
   holdsId,
   jobAt,
-  parcelLimits,
+  batchLimits,
   weightOf,
   type Job,
   type JobTerms,
-  type Parcel,
-  type ParcelContent,
-} from '../format/parcel.ts'
+  type JobBatch,
+  type BatchContent,
+} from '../format/job-batch.ts'
 
-/** With one more parcel, a transaction of this size still fits into the 1 MiB of ZooKeeper's requests. */
+/** With one more batch, a transaction of this size still fits into the 1 MiB of ZooKeeper's requests. */
 const maxTxnBytes = 640 * 1024
 
 /** What is known of the stored queue. */
@@ -26,19 +26,19 @@ export interface DraftBasis {
   readonly nowMs: number
   /** The size that an operation adds to a transaction, beside its data. */
   readonly operationBytes: number
-  readonly parcel: (name: string) => Parcel | undefined
-  /** Returns true if a parcel was just read, whether it exists or not. */
+  readonly batch: (name: string) => JobBatch | undefined
+  /** Returns true if a batch was just read, whether it exists or not. */
   readonly wasRead: (name: string) => boolean
   /** Returns the place that the znode of an id has; `undefined` if it is missing, or was not read. */
   readonly placeOfId: (id: string) => JobPlace | undefined
-  readonly nameParcel: () => string
+  readonly nameBatch: () => string
 }
 
-/** A parcel that the transaction writes. */
-export interface DraftedParcel extends ParcelContent {
+/** A batch that the transaction writes. */
+export interface DraftedBatch extends BatchContent {
   readonly name: string
   /** `undefined` for a new one. */
-  readonly stored: Parcel | undefined
+  readonly stored: JobBatch | undefined
   readonly jobs: Job[]
   bytes: number
   /** The data of the jobs of a new one. */
@@ -58,7 +58,7 @@ export interface DraftedAttachment extends DraftedValue<Uint8Array> {
 
 export class Draft {
   readonly nowMs: number
-  readonly parcels = new Map<string, DraftedParcel>()
+  readonly batches = new Map<string, DraftedBatch>()
   readonly ids = new Map<string, DraftedValue<JobPlace>>()
   readonly attachments = new Map<string, DraftedAttachment>()
   /** By how much the queue grows, as `maxBytes` counts it. */
@@ -68,9 +68,9 @@ export class Draft {
   /** The next text of the znode `usage`, if it changes. */
   usage: string | undefined
   readonly #basis: DraftBasis
-  /** The new parcel that takes the next job of each priority. */
-  readonly #open = new Map<number, DraftedParcel>()
-  /** The name of the last new parcel with each key. */
+  /** The new batch that takes the next job of each priority. */
+  readonly #open = new Map<number, DraftedBatch>()
+  /** The name of the last new batch with each key. */
   readonly #lastOfKey = new Map<string, string>()
   #txnBytes = 0
 
@@ -84,27 +84,27 @@ export class Draft {
     return this.#txnBytes === 0 || this.#txnBytes + bytes <= maxTxnBytes
   }
 
-  /** Returns a parcel as it is stored, without the changes of this draft. */
-  stored(name: string): Parcel | undefined {
-    return this.parcels.get(name)?.stored ?? this.#basis.parcel(name)
+  /** Returns a batch as it is stored, without the changes of this draft. */
+  stored(name: string): JobBatch | undefined {
+    return this.batches.get(name)?.stored ?? this.#basis.batch(name)
   }
 
-  /** Returns true if the draft goes by a state of a parcel that is not older than a zxid. */
+  /** Returns true if the draft goes by a state of a batch that is not older than a zxid. */
   knows(name: string, zxid: number): boolean {
     return (this.stored(name)?.mzxid ?? -1) >= zxid || this.#basis.wasRead(name)
   }
 
-  /** Returns when a parcel was created, or about when it will be. */
+  /** Returns when a batch was created, or about when it will be. */
   createdMsOf(name: string): number {
     return this.stored(name)?.createdMs ?? this.nowMs
   }
 
-  parcel(name: string): ParcelContent | undefined {
-    return this.parcels.get(name) ?? this.#basis.parcel(name)
+  batch(name: string): BatchContent | undefined {
+    return this.batches.get(name) ?? this.#basis.batch(name)
   }
 
-  job({ parcel, at }: JobPlace): Job | undefined {
-    return jobAt(this.parcel(parcel)?.jobs, at)
+  job({ batch, at }: JobPlace): Job | undefined {
+    return jobAt(this.batch(batch)?.jobs, at)
   }
 
   /** Returns the place of the job that holds an id. */
@@ -116,12 +116,12 @@ export class Draft {
 
   /** Adds a job. No other job may hold its id. */
   add(data: Uint8Array, priority: number, terms: JobTerms): JobPlace {
-    const parcel = this.#parcelFor(data.length, priority, terms.key)
-    const place = { parcel: parcel.name, at: parcel.bytes }
-    const job: Job = { at: parcel.bytes, size: data.length, ...terms }
-    parcel.jobs.push(job)
-    parcel.data.push(data)
-    parcel.bytes += data.length
+    const batch = this.#batchFor(data.length, priority, terms.key)
+    const place = { batch: batch.name, at: batch.bytes }
+    const job: Job = { at: batch.bytes, size: data.length, ...terms }
+    batch.jobs.push(job)
+    batch.data.push(data)
+    batch.bytes += data.length
     this.hasAdds = true
     this.growth.jobCount += 1
     this.growth.bytes += data.length + weightOf(job)
@@ -132,14 +132,14 @@ export class Draft {
 
   /** Changes a job that exists, or deletes it. */
   put(place: JobPlace, next: Job | undefined): void {
-    const parcel = this.#touch(place.parcel)
-    const index = parcel.jobs.findIndex(({ at }) => at === place.at)
-    const old = parcel.jobs[index] as Job
+    const batch = this.#touch(place.batch)
+    const index = batch.jobs.findIndex(({ at }) => at === place.at)
+    const old = batch.jobs[index] as Job
     if (holdsId(old) && !holdsId(next)) this.#releaseId(old.id, place)
     const growthBytes = (next === undefined ? 0 : weightOf(next)) - weightOf(old)
     this.growth.bytes += growthBytes
     if (next !== undefined) {
-      parcel.jobs[index] = next
+      batch.jobs[index] = next
       if (next.error !== old.error || next.progress !== old.progress)
         this.#txnBytes += textBytesOf(next)
       else this.#txnBytes += claimBytes
@@ -147,28 +147,28 @@ export class Draft {
     }
     if (old.dataBytes !== undefined) this.attach(place, 'data', undefined)
     if (old.resultBytes !== undefined) this.attach(place, 'result', undefined)
-    parcel.jobs.splice(index, 1)
+    batch.jobs.splice(index, 1)
     this.growth.jobCount -= 1
-    if (parcel.jobs.length > 0) return
-    this.growth.bytes -= parcel.bytes
-    if (this.#open.get(parcel.priority) === parcel) this.#open.delete(parcel.priority)
+    if (batch.jobs.length > 0) return
+    this.growth.bytes -= batch.bytes
+    if (this.#open.get(batch.priority) === batch) this.#open.delete(batch.priority)
   }
 
-  /** Deletes the data znode of a stored parcel, which holds `data`. What its jobs still need moves to attachments. */
+  /** Deletes the data znode of a stored batch, which holds `data`. What its jobs still need moves to attachments. */
   compact(name: string, data: Uint8Array): void {
-    const parcel = this.#touch(name)
-    for (const job of parcel.jobs.filter(({ dataBytes }) => dataBytes === undefined)) {
-      const place = { parcel: name, at: job.at }
+    const batch = this.#touch(name)
+    for (const job of batch.jobs.filter(({ dataBytes }) => dataBytes === undefined)) {
+      const place = { batch: name, at: job.at }
       this.attach(place, 'data', data.subarray(job.at, job.at + job.size))
       this.put(place, { ...job, dataBytes: job.size })
     }
-    this.growth.bytes -= parcel.bytes
-    parcel.bytes = 0
+    this.growth.bytes -= batch.bytes
+    batch.bytes = 0
   }
 
   /** Writes or deletes an attachment. Call this before `put` notes its size in the job. */
   attach(place: JobPlace, kind: Attachment, value: Uint8Array | undefined): void {
-    const name = `${place.parcel} ${place.at} ${kind}`
+    const name = `${place.batch} ${place.at} ${kind}`
     const wasStored =
       this.attachments.get(name)?.wasStored ?? this.job(place)?.[`${kind}Bytes`] !== undefined
     this.attachments.set(name, { place, kind, wasStored, value })
@@ -176,9 +176,9 @@ export class Draft {
   }
 
   /** An add that has not read the id may have taken it. Its create then meets a conflict, as it should. */
-  #releaseId(id: string, { parcel, at }: JobPlace): void {
+  #releaseId(id: string, { batch, at }: JobPlace): void {
     const taker = this.ids.get(id)?.value
-    if (taker === undefined || (taker.parcel === parcel && taker.at === at))
+    if (taker === undefined || (taker.batch === batch && taker.at === at))
       this.#setId(id, undefined)
   }
 
@@ -187,36 +187,36 @@ export class Draft {
     this.#txnBytes += this.#basis.operationBytes
   }
 
-  #touch(name: string): DraftedParcel {
-    const known = this.parcels.get(name)
+  #touch(name: string): DraftedBatch {
+    const known = this.batches.get(name)
     if (known !== undefined) return known
-    const stored = this.#basis.parcel(name) as Parcel
+    const stored = this.#basis.batch(name) as JobBatch
     const { priority, bytes, jobs, textBytes } = stored
     this.#txnBytes += textBytes
     return this.#include({ name, stored, priority, bytes, jobs: [...jobs], data: [] })
   }
 
-  /** The order of a key's jobs is that of their parcels, so a job never joins a parcel before the last of its key. */
-  #parcelFor(dataBytes: number, priority: number, key: string | undefined): DraftedParcel {
-    let parcel = this.#open.get(priority)
+  /** The order of a key's jobs is that of their batches, so a job never joins a batch before the last of its key. */
+  #batchFor(dataBytes: number, priority: number, key: string | undefined): DraftedBatch {
+    let batch = this.#open.get(priority)
     if (
-      parcel === undefined ||
-      parcel.data.length === parcelLimits.jobCount ||
-      parcel.bytes + dataBytes > parcelLimits.dataBytes ||
-      (key !== undefined && parcel.name < (this.#lastOfKey.get(key) ?? ''))
+      batch === undefined ||
+      batch.data.length === batchLimits.jobCount ||
+      batch.bytes + dataBytes > batchLimits.dataBytes ||
+      (key !== undefined && batch.name < (this.#lastOfKey.get(key) ?? ''))
     ) {
-      const name = this.#basis.nameParcel()
-      parcel = this.#include({ name, stored: undefined, priority, bytes: 0, jobs: [], data: [] })
-      this.#open.set(priority, parcel)
+      const name = this.#basis.nameBatch()
+      batch = this.#include({ name, stored: undefined, priority, bytes: 0, jobs: [], data: [] })
+      this.#open.set(priority, batch)
     }
-    if (key !== undefined) this.#lastOfKey.set(key, parcel.name)
-    return parcel
+    if (key !== undefined) this.#lastOfKey.set(key, batch.name)
+    return batch
   }
 
-  #include(parcel: DraftedParcel): DraftedParcel {
-    this.parcels.set(parcel.name, parcel)
+  #include(batch: DraftedBatch): DraftedBatch {
+    this.batches.set(batch.name, batch)
     this.#txnBytes += 2 * this.#basis.operationBytes
-    return parcel
+    return batch
   }
 }
 

@@ -2,28 +2,28 @@
 import { Buffer } from 'node:buffer'
 import type { Bytes, Stat, Transaction } from '@conclave/core'
 import { formatPlace, type QueueLayout } from '../format/layout.ts'
-import { formatParcel, type Parcel } from '../format/parcel.ts'
-import type { Parcels } from '../reading/parcels.ts'
+import { formatBatch, type JobBatch } from '../format/job-batch.ts'
+import type { Batches } from '../reading/batches.ts'
 import type { Draft } from './draft.ts'
 
 /**
- * Adds the writes of parcels, ids and attachments. Returns a function that gives the parcels as they are after the
+ * Adds the writes of batches, ids and attachments. Returns a function that gives the batches as they are after the
  * commit, from the stat of a znode that the transaction has set.
  */
 export function addOperations(
   txn: Transaction,
   layout: QueueLayout,
   draft: Draft,
-): (commit: Stat) => Parcels {
+): (commit: Stat) => Batches {
   const textSizes = new Map<string, number>()
-  for (const parcel of draft.parcels.values()) {
-    const { name, stored, bytes, jobs, data } = parcel
+  for (const batch of draft.batches.values()) {
+    const { name, stored, bytes, jobs, data } = batch
     if (jobs.length > 0) {
-      const text = Buffer.from(formatParcel(parcel))
+      const text = Buffer.from(formatBatch(batch))
       textSizes.set(name, text.length)
-      if (stored) txn.set(layout.parcel(name), text, stored.version)
-      else txn.create(layout.data(name), Buffer.concat(data)).create(layout.parcel(name), text)
-    } else if (stored) txn.delete(layout.parcel(name), stored.version)
+      if (stored) txn.set(layout.batch(name), text, stored.version)
+      else txn.create(layout.data(name), Buffer.concat(data)).create(layout.batch(name), text)
+    } else if (stored) txn.delete(layout.batch(name), stored.version)
     const needsData = jobs.length > 0 && bytes > 0
     if (stored && stored.bytes > 0 && !needsData) txn.delete(layout.data(name))
   }
@@ -33,9 +33,9 @@ export function addOperations(
     write(txn, layout.attachment(place, kind), wasStored, value)
 
   return ({ mzxid, mtime }) => {
-    const parcels: Parcels = new Map()
-    for (const { name, stored, priority, bytes, jobs } of draft.parcels.values()) {
-      const parcel: Parcel = {
+    const batches: Batches = new Map()
+    for (const { name, stored, priority, bytes, jobs } of draft.batches.values()) {
+      const batch: JobBatch = {
         name,
         priority,
         bytes,
@@ -46,9 +46,9 @@ export function addOperations(
         version: stored ? stored.version + 1 : 0,
         textBytes: textSizes.get(name) ?? 0,
       }
-      parcels.set(name, jobs.length === 0 ? undefined : parcel)
+      batches.set(name, jobs.length === 0 ? undefined : batch)
     }
-    return parcels
+    return batches
   }
 }
 

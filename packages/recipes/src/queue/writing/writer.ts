@@ -1,5 +1,5 @@
 /**
- * Writes the transactions of one app to one queue, one at a time. Each has the calls that are waiting, and the *turn* of
+ * Writes the transactions of one app to one queue, one at a time. Each has the calls that are waiting, and the *plan* of
  * the app's worker: its ends, claims and upkeep. A conflict discards the draft, and the next one starts from fresh reads.
  */
 import { Buffer } from 'node:buffer'
@@ -8,10 +8,10 @@ import { isEnding, isMemoryFull } from '../../support/error-codes.ts'
 import { isTransient } from '../../support/writes/retry.ts'
 import type { BatchWriter, Lane, QueuedWrite } from '../../support/writes/write-queue.ts'
 import { receiptIfApplied, type Receipt } from '../../table/receipt.ts'
-import { formatPlace, parcelNamer } from '../format/layout.ts'
-import { jobOverheadBytes, type Parcel } from '../format/parcel.ts'
+import { formatPlace, batchNamer } from '../format/layout.ts'
+import { jobOverheadBytes, type JobBatch } from '../format/job-batch.ts'
 import type { QueueState } from '../queue-state.ts'
-import { yieldToEventLoop, type Parcels } from '../reading/parcels.ts'
+import { yieldToEventLoop, type Batches } from '../reading/batches.ts'
 import { Account } from './account.ts'
 import type { Change, ChangeContext } from './changes.ts'
 import { Conflicts } from './conflicts.ts'
@@ -21,26 +21,26 @@ import { noReadings, read, type Readings } from './readings.ts'
 import { isAboutSize, withoutOperation } from './refusals.ts'
 
 /** The calls of one transaction have at most this many jobs, and beyond the first call this much data. */
-export const batchLimits = { jobCount: 1_024, bytes: 256 * 1024, retryCount: 16 }
+export const transactionLimits = { jobCount: 1_024, bytes: 256 * 1024, retryCount: 16 }
 /** A caller that repeats a refused add would otherwise starve the event loop. */
-const maxBatchesWithoutWrite = 100
+const maxPassesWithoutWrite = 100
 
 /** A worker, as the writer sees it. */
 export interface Participant {
-  /** Resolves when the jobs that end without waiting for anything have ended, so that the next turn has their ends. */
+  /** Resolves when the jobs that end without waiting for anything have ended, so that the next plan has their ends. */
   quiet(): Promise<void>
-  /** Returns the parcels that its turn needs, and that it does not know. */
-  unknownParcels(): string[]
-  parcel(name: string): Parcel | undefined
-  /** Notes parcels that were read or written. */
-  onParcels(parcels: Parcels): void
-  beginTurn(draft: Draft, session: Session): Turn
-  /** Notes that the ensemble has refused a transaction that had nothing but turns. */
+  /** Returns the batches that its plan needs, and that it does not know. */
+  unknownBatches(): string[]
+  batch(name: string): JobBatch | undefined
+  /** Notes batches that were read or written. */
+  onBatches(batches: Batches): void
+  beginPlan(draft: Draft, session: Session): Plan
+  /** Notes that the ensemble has refused a transaction that had nothing but plans. */
   onRefused(error: unknown): void
 }
 
 /** A worker's part of one transaction. */
-export interface Turn {
+export interface Plan {
   planEnds(): void
   /** Comes last, so that it can claim what the transaction adds. */
   planClaims(): void
@@ -53,9 +53,9 @@ export interface Turn {
 type Call = QueuedWrite<Change, unknown>
 
 /** A draft, with what follows from its commit. */
-interface Plan {
+interface PlannedWrite {
   readonly draft: Draft
-  readonly turns: readonly Turn[]
+  readonly plans: readonly Plan[]
   readonly results: ReadonlyMap<Call, unknown>
 }
 
@@ -64,12 +64,12 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
   readonly workers = new Set<Participant>()
   readonly #state: QueueState
   readonly #account: Account
-  readonly #nameParcel: () => string
+  readonly #nameBatch: () => string
   #isLoaded = false
   /** False while adds find their ids free. A taken one then shows as a conflict, and the usual add needs no read. */
   #readsIds = false
-  /** The parcels of the last draft that met a conflict. */
-  #doubted: readonly string[] = []
+  /** The batches of the last draft that met a conflict. */
+  #conflicted: readonly string[] = []
   readonly #conflicts = new Conflicts()
   #writelessCount = 0
   /** True if the ends have left no room for the first call. */
@@ -79,30 +79,30 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     const { clock, entropy } = state.host.sessions
     this.#state = state
     this.#account = new Account(state.layout)
-    this.#nameParcel = parcelNamer(() => clock.now(), entropy.id())
+    this.#nameBatch = batchNamer(() => clock.now(), entropy.id())
   }
 
   async write(lane: Lane<Change, unknown>, session: Session, signal: AbortSignal): Promise<void> {
     for (const worker of this.workers) await worker.quiet()
-    const calls = nextBatchOf(lane.waiting)
+    const calls = nextCallsOf(lane.waiting)
     const receipt = await this.#prepare(session, calls)
     const readings = await this.#read(session, calls)
-    const plan = this.#plan(session, calls, readings)
-    const { draft } = plan
-    if (draft.parcels.size === 0 && draft.usage === undefined) {
-      await this.#finish(plan, undefined)
-      this.#writelessCount = (this.#writelessCount + 1) % maxBatchesWithoutWrite
+    const planned = this.#plan(session, calls, readings)
+    const { draft } = planned
+    if (draft.batches.size === 0 && draft.usage === undefined) {
+      await this.#finish(planned, undefined)
+      this.#writelessCount = (this.#writelessCount + 1) % maxPassesWithoutWrite
       if (this.#writelessCount === 0) await yieldToEventLoop(this.#state.host.sessions.clock)
       return
     }
     try {
-      await this.#commit(lane, session, receipt, plan)
+      await this.#commit(lane, session, receipt, planned)
     } catch (error) {
       if (isTransient(error) || isEnding(error) || session.alive.aborted) throw error
       lane.onAnswered()
       if (isMemoryFull(error)) lane.onMemoryFull()
       if (this.#conflicts.isWorthRetry(error)) await this.#onConflict(draft, signal)
-      else this.#onRefused(plan, withoutOperation(error, this.#state.layout.root))
+      else this.#onRefused(planned, withoutOperation(error, this.#state.layout.root))
     }
   }
 
@@ -127,34 +127,38 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
 
   async #read(session: Session, calls: readonly Call[]): Promise<Readings> {
     const { layout, clock } = this.#state
-    const wanted = { ids: [] as string[], parcels: [...this.#doubted], dataOfIds: [] as string[] }
-    for (const worker of this.workers) wanted.parcels.push(...worker.unknownParcels())
+    const wanted = {
+      ids: [] as string[],
+      batches: [...this.#conflicted],
+      dataOfIds: [] as string[],
+    }
+    for (const worker of this.workers) wanted.batches.push(...worker.unknownBatches())
     for (const { item } of calls) {
-      if (item.parcel !== undefined) wanted.parcels.push(item.parcel)
+      if (item.batch !== undefined) wanted.batches.push(item.batch)
       if (item.id !== undefined) wanted.ids.push(item.id)
       if (item.id !== undefined && item.needsData === true) wanted.dataOfIds.push(item.id)
       for (const { terms, replaces } of item.adds ?? [])
         if (terms.id !== undefined && (replaces || this.#readsIds)) wanted.ids.push(terms.id)
     }
-    const isNeeded = wanted.ids.length + wanted.parcels.length > 0
+    const isNeeded = wanted.ids.length + wanted.batches.length > 0
     const readings = isNeeded ? await read(session, layout, wanted) : noReadings
-    this.#doubted = []
+    this.#conflicted = []
     if (wanted.ids.length > 0) this.#readsIds = readings.places.size > 0
-    if (isNeeded) for (const worker of this.workers) worker.onParcels(readings.parcels)
-    if (readings.parcels.size + this.workers.size > 0 && !clock.isKnown(session))
+    if (isNeeded) for (const worker of this.workers) worker.onBatches(readings.batches)
+    if (readings.batches.size + this.workers.size > 0 && !clock.isKnown(session))
       await clock.learn(session)
     return readings
   }
 
-  #plan(session: Session, calls: readonly Call[], readings: Readings): Plan {
+  #plan(session: Session, calls: readonly Call[], readings: Readings): PlannedWrite {
     const { layout, clock, settings, what } = this.#state
     const draft = new Draft({
       nowMs: Math.floor(clock.earliestMs),
       operationBytes: Buffer.byteLength(layout.root) + 200,
-      parcel: (name) => this.#latest(name, readings.parcels),
-      wasRead: (name) => readings.parcels.has(name),
+      batch: (name) => this.#latest(name, readings.batches),
+      wasRead: (name) => readings.batches.has(name),
       placeOfId: (id) => readings.places.get(id),
-      nameParcel: this.#nameParcel,
+      nameBatch: this.#nameBatch,
     })
     const context: ChangeContext = {
       what,
@@ -162,26 +166,26 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       bytes: this.#account.bytes,
       dataOf: (place) => readings.data.get(formatPlace(place)),
     }
-    const turns = Array.from(this.workers, (worker) => worker.beginTurn(draft, session))
+    const plans = Array.from(this.workers, (worker) => worker.beginPlan(draft, session))
     const results = new Map<Call, unknown>()
     const waiting = calls.filter(({ call }) => !call.isSettled)
-    if (!this.#isCallsFirst) for (const turn of turns) turn.planEnds()
+    if (!this.#isCallsFirst) for (const plan of plans) plan.planEnds()
     for (const one of waiting) {
       if (!draft.hasRoomFor(writtenBytesOf(one.item, readings))) break
       results.set(one, one.item.apply(draft, context))
     }
-    if (this.#isCallsFirst) for (const turn of turns) turn.planEnds()
+    if (this.#isCallsFirst) for (const plan of plans) plan.planEnds()
     this.#isCallsFirst = !this.#isCallsFirst && results.size === 0 && waiting.length > 0
-    if (!this.#conflicts.takeModesty()) for (const turn of turns) turn.planClaims()
-    return { draft, turns, results }
+    if (!this.#conflicts.shouldSkipClaims()) for (const plan of plans) plan.planClaims()
+    return { draft, plans, results }
   }
 
-  /** Returns the latest known state of a parcel. */
-  #latest(name: string, read: Parcels): Parcel | undefined {
+  /** Returns the latest known state of a batch. */
+  #latest(name: string, read: Batches): JobBatch | undefined {
     let latest = read.get(name)
     if (latest === undefined && read.has(name)) return undefined
     for (const worker of this.workers) {
-      const known = worker.parcel(name)
+      const known = worker.batch(name)
       if (known !== undefined && known.mzxid > (latest?.mzxid ?? -1)) latest = known
     }
     return latest
@@ -191,11 +195,11 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     lane: Lane<Change, unknown>,
     session: Session,
     receipt: Receipt,
-    plan: Plan,
+    planned: PlannedWrite,
   ): Promise<void> {
     const [state, account] = [this.#state, this.#account]
     const { layout, clock } = state
-    const { draft, turns, results } = plan
+    const { draft, plans, results } = planned
     const txn = session.txn()
     // Two checks of one znode ask the leader to spare the reserves of memory. The core's growth-limit.ts reads them.
     if (draft.hasAdds) txn.check(layout.root, -1)
@@ -204,8 +208,8 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     const usage = draft.usage === undefined ? undefined : Buffer.from(draft.usage)
     const usageVersion = state.usage.version
     if (usage !== undefined) txn.set(layout.usage, usage, usageVersion)
-    const parcelsAfter = addOperations(txn, layout, draft)
-    for (const turn of turns) turn.onSending(txn)
+    const batchesAfter = addOperations(txn, layout, draft)
+    for (const plan of plans) plan.onSending(txn)
 
     const onApplied = (written: ReadResult): Promise<void> => {
       const { stat } = written
@@ -213,8 +217,8 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       account.onWritten({ path: receipt.path, ...written })
       if (usage !== undefined)
         state.onRead(layout.usage, { data: usage, stat: { ...stat, version: usageVersion + 1 } })
-      for (const worker of this.workers) worker.onParcels(parcelsAfter(stat))
-      return this.#finish(plan, stat)
+      for (const worker of this.workers) worker.onBatches(batchesAfter(stat))
+      return this.#finish(planned, stat)
     }
     const sent = Array.from(results.keys(), ({ call }) => call)
     lane.onSending(sent, async (later) => {
@@ -229,8 +233,8 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     await onApplied({ data, stat })
   }
 
-  async #finish({ turns, results }: Plan, commit: Stat | undefined): Promise<void> {
-    for (const turn of turns) await turn.onCommitted(commit)
+  async #finish({ plans, results }: PlannedWrite, commit: Stat | undefined): Promise<void> {
+    for (const plan of plans) await plan.onCommitted(commit)
     for (const [{ call }, result] of results) call.resolve(result)
   }
 
@@ -239,13 +243,13 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     this.#isLoaded = false
     this.#account.forget()
     this.#readsIds = true
-    this.#doubted = [...draft.parcels.values()].flatMap(({ stored }) => stored?.name ?? [])
+    this.#conflicted = [...draft.batches.values()].flatMap(({ stored }) => stored?.name ?? [])
     const { backoffMs } = this.#conflicts
     if (backoffMs > 0) await clock.sleep(backoffMs * entropy.fraction(), signal)
   }
 
   /** Fails as little as explains a refusal, such as one for memory or a quota. The rest is sent again without it. */
-  #onRefused({ results }: Plan, error: unknown): void {
+  #onRefused({ results }: PlannedWrite, error: unknown): void {
     this.#conflicts.reset()
     const calls = [...results.keys()]
     const optional = calls.filter(({ item }) => item.isOptional === true)
@@ -256,7 +260,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
   }
 }
 
-function nextBatchOf(waiting: readonly Call[]): Call[] {
+function nextCallsOf(waiting: readonly Call[]): Call[] {
   const calls: Call[] = []
   let [jobCount, bytes, retryCount] = [0, 0, 0]
   for (const one of waiting) {
@@ -264,9 +268,9 @@ function nextBatchOf(waiting: readonly Call[]): Call[] {
     bytes += one.item.bytes
     retryCount += Number(one.item.needsData === true)
     const isOver =
-      jobCount > batchLimits.jobCount ||
-      bytes > batchLimits.bytes ||
-      retryCount > batchLimits.retryCount
+      jobCount > transactionLimits.jobCount ||
+      bytes > transactionLimits.bytes ||
+      retryCount > transactionLimits.retryCount
     if (isOver && calls.length > 0) break
     calls.push(one)
   }

@@ -8,7 +8,7 @@ import { countJobsBy } from '../reading/inspection.ts'
 /** Longer than a deploy leaves a queue without a worker. While only delayed jobs wait, the pause doubles. */
 const pause = { fromMs: 60_000, upToMs: 3_600_000 }
 
-export class Attendance {
+export class NoWorkerWarning {
   readonly #state: QueueState
   #isLooking = false
   /** True from a warning until the queue has a worker. */

@@ -1,13 +1,13 @@
 /**
- * A *parcel*: up to 32 jobs that were added together, with one priority. Its znode has their states as JSON, and
- * changes by compare-and-set. A job never moves to another parcel, and a parcel is deleted with its last job.
+ * A *job batch*: up to 32 jobs that were added together, with one priority. Its znode has their states as JSON, and
+ * changes by compare-and-set. A job never moves to another batch, and a batch is deleted with its last job.
  */
 import type { ReadResult } from '@conclave/core'
 import type { RecordedError } from '../../jobs/runs/run-record.ts'
 import { format, parseStored } from './stored-json.ts'
 
-/** A parcel takes no further job once it has this many, or its data would exceed this size. */
-export const parcelLimits = { jobCount: 32, dataBytes: 8_192 }
+/** A batch takes no further job once it has this many, or its data would exceed this size. */
+export const batchLimits = { jobCount: 32, dataBytes: 8_192 }
 /** What a job counts against `maxBytes`, beside its values: about the memory of its znodes if it is alone in them. */
 export const jobOverheadBytes = 600
 export const keepFailedMs = 14 * 24 * 3_600_000
@@ -34,7 +34,7 @@ export interface RetryRules {
 export interface JobTerms {
   readonly id?: string | undefined
   readonly key?: string | undefined
-  /** Counts from the creation of the parcel, so that a producer needs no clock. */
+  /** Counts from the creation of the batch, so that a producer needs no clock. */
   readonly delayMs?: number | undefined
   readonly keepMs?: number | undefined
   /** True if a call of `run` waits for its result. Beyond `keepMs`, nobody else sees that. */
@@ -46,12 +46,12 @@ export interface JobTerms {
 
 /** The stored form of a job. Times are the leader's. */
 export interface Job extends JobTerms {
-  /** The offset and the length of its data in that of the parcel. */
+  /** The offset and the length of its data in that of the batch. */
   readonly at: number
   readonly size: number
   /** Missing while it is waiting or delayed. */
   readonly state?: 'running' | 'failed' | 'done' | undefined
-  /** The worker of the last claim, until that reports an end. It outlasts a death, so that a late end still counts. */
+  /** The worker of the last claim, until that reports an end. It outlasts a crash, so that a late end still counts. */
   readonly worker?: string | undefined
   readonly attempts?: number | undefined
   /** True while the running attempt is the last that its worker allows. */
@@ -71,16 +71,16 @@ export interface Job extends JobTerms {
   readonly fate?: 'replaced' | 'removed' | undefined
 }
 
-/** What the znode of a parcel holds. */
-export interface ParcelContent {
+/** What the znode of a batch holds. */
+export interface BatchContent {
   readonly priority: number
-  /** The size of the data znode. It counts until the last job has gone, or the parcel is compacted: then it is 0, and the znode is gone. */
+  /** The size of the data znode. It counts until the last job has gone, or the batch is compacted: then it is 0, and the znode is gone. */
   readonly bytes: number
   readonly jobs: readonly Job[]
 }
 
-/** A parcel as it is stored. */
-export interface Parcel extends ParcelContent {
+/** A batch as it is stored. */
+export interface JobBatch extends BatchContent {
   readonly name: string
   readonly createdMs: number
   readonly czxid: number
@@ -90,13 +90,13 @@ export interface Parcel extends ParcelContent {
   readonly textBytes: number
 }
 
-export function formatParcel({ priority, bytes, jobs }: ParcelContent): string {
+export function formatBatch({ priority, bytes, jobs }: BatchContent): string {
   return JSON.stringify({ format, priority, bytes, jobs })
 }
 
 /** Reads the znode at `path`. Throws like `parseStored`. */
-export function parseParcel(name: string, path: string, { data, stat }: ReadResult): Parcel {
-  const { priority, bytes, jobs } = parseStored(data, path) as ParcelContent
+export function parseBatch(name: string, path: string, { data, stat }: ReadResult): JobBatch {
+  const { priority, bytes, jobs } = parseStored(data, path) as BatchContent
   const { ctime: createdMs, czxid, mzxid, version } = stat
   return { name, priority, bytes, jobs, createdMs, czxid, mzxid, version, textBytes: data.length }
 }
@@ -115,16 +115,16 @@ export function isFinished({ state }: Job): boolean {
 }
 
 /**
- * Returns true if a parcel stays only for failed jobs, which can be 14 days, and the data of the jobs that have gone
+ * Returns true if a batch stays only for failed jobs, which can be 14 days, and the data of the jobs that have gone
  * takes more room than a znode for each of the rest would.
  */
-export function isSparse({ jobs, bytes }: ParcelContent): boolean {
+export function isSparse({ jobs, bytes }: BatchContent): boolean {
   if (jobs.length === 0 || !jobs.every(({ state }) => state === 'failed')) return false
   const sharing = jobs.filter(({ dataBytes }) => dataBytes === undefined)
   return sharing.reduce((sum, { size }) => sum + size + jobOverheadBytes, 0) < bytes
 }
 
-/** Returns when a job of a parcel that was created at `createdMs` is due. */
+/** Returns when a job of a batch that was created at `createdMs` is due. */
 export function dueMsOf(job: Job, createdMs: number): number {
   return job.dueMs ?? createdMs + (job.delayMs ?? 0)
 }
@@ -153,7 +153,7 @@ export function stateOf(job: Job, createdMs: number, nowMs: number): QueueJobSta
   return job.state ?? (isDelayed(job, createdMs, nowMs) ? 'delayed' : 'waiting')
 }
 
-/** Returns what a job counts against `maxBytes`, without its part of the parcel's data. */
+/** Returns what a job counts against `maxBytes`, without its part of the batch's data. */
 export function weightOf(job: Partial<Job>): number {
   const texts = (job.id?.length ?? 0) + (job.key?.length ?? 0) + (job.progress?.length ?? 0)
   const error = job.error === undefined ? 0 : JSON.stringify(job.error).length

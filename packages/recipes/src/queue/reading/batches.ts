@@ -1,37 +1,37 @@
-/** Reads parcels, and the jobs that ids name. */
+/** Reads batches, and the jobs that ids name. */
 import type { ReadOptions, Session, ZnodeSource } from '@conclave/core'
 import { findEach } from '../../support/calls/find-each.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
-import { parseParcel, type Job, type Parcel } from '../format/parcel.ts'
+import { parseBatch, type Job, type JobBatch } from '../format/job-batch.ts'
 import { textOf } from '../format/stored-json.ts'
 
-/** Even the largest parcels make an answer that a client accepts. */
-export const parcelsPerRead = 128
-/** Reading this many parcels takes some milliseconds. */
-const parcelsPerTurn = 1_024
+/** Even the largest batches make an answer that a client accepts. */
+export const batchesPerRead = 128
+/** Reading this many batches takes some milliseconds. */
+const batchesPerYield = 1_024
 /** The scans in flight. One after the other, the round trips of 64 would delay each start of a worker. */
 const scanCount = 8
 
-/** Parcels by name. `undefined` stands for one that does not exist. */
-export type Parcels = Map<string, Parcel | undefined>
+/** Batches by name. `undefined` stands for one that does not exist. */
+export type Batches = Map<string, JobBatch | undefined>
 
-export async function readParcels(
+export async function readBatches(
   session: Session,
   layout: QueueLayout,
   names: Iterable<string>,
   options?: ReadOptions,
-): Promise<Parcels> {
-  const parcels: Parcels = new Map()
+): Promise<Batches> {
+  const batches: Batches = new Map()
   const unique = [...new Set(names)]
-  for (let from = 0; from < unique.length; from += parcelsPerRead) {
-    const some = unique.slice(from, from + parcelsPerRead)
-    const paths = some.map((name) => layout.parcel(name))
+  for (let from = 0; from < unique.length; from += batchesPerRead) {
+    const some = unique.slice(from, from + batchesPerRead)
+    const paths = some.map((name) => layout.batch(name))
     const found = await findEach(session, paths, options)
     for (const [at, name] of some.entries())
-      parcels.set(name, found[at] && parseParcel(name, paths[at] as string, found[at]))
+      batches.set(name, found[at] && parseBatch(name, paths[at] as string, found[at]))
   }
-  return parcels
+  return batches
 }
 
 /** Reads the places that the znodes of these ids have. Leaves out the ids that have none. */
@@ -52,22 +52,22 @@ export async function readIds(
   return places
 }
 
-/** Calls back with every parcel, in no order. That is no snapshot, but it misses no parcel that exists all the while. */
-export async function forEachParcel(
+/** Calls back with every batch, in no order. That is no snapshot, but it misses no batch that exists all the while. */
+export async function forEachBatch(
   source: ZnodeSource,
   layout: QueueLayout,
   { clock, signal }: { readonly clock: Clock; readonly signal?: AbortSignal | undefined },
-  onParcel: (parcel: Parcel) => void,
+  onBatch: (batch: JobBatch) => void,
 ): Promise<void> {
   const { buckets } = layout
   let count = 0
   const scanRest = async (): Promise<void> => {
     for (let bucket = buckets.pop(); bucket !== undefined; bucket = buckets.pop()) {
       for await (const znode of source.scan(bucket, { depth: 'children', signal })) {
-        const name = layout.parcelAt(znode.path)
+        const name = layout.batchAt(znode.path)
         if (name === undefined) continue
-        onParcel(parseParcel(name, znode.path, znode))
-        if ((count += 1) % parcelsPerTurn === 0) await yieldToEventLoop(clock)
+        onBatch(parseBatch(name, znode.path, znode))
+        if ((count += 1) % batchesPerYield === 0) await yieldToEventLoop(clock)
       }
     }
   }
@@ -81,7 +81,7 @@ export async function yieldToEventLoop(clock: Clock): Promise<void> {
 
 /** Returns the path of the znode that has the current data of a job. */
 export function dataPathOf(layout: QueueLayout, place: JobPlace, job: Job): string {
-  return job.dataBytes === undefined ? layout.data(place.parcel) : layout.attachment(place, 'data')
+  return job.dataBytes === undefined ? layout.data(place.batch) : layout.attachment(place, 'data')
 }
 
 /** Returns the data of a job, from that of the znode at `dataPathOf`. */

@@ -1,8 +1,8 @@
 /**
  * A worker's copy of the states of all jobs, ordered by what is to be done with them. It is pure, and each change costs
- * the jobs of one parcel and a logarithm. A stale copy only causes conflicts, with one exception:
+ * the jobs of one batch and a logarithm. A stale copy only causes conflicts, with one exception:
  *
- * Invariant: a parcel whose jobs wait for others, by a key or a replacement, enters only in the order of creation. Or a
+ * Invariant: a batch whose jobs wait for others, by a key or a replacement, enters only in the order of creation. Or a
  * job could start while an earlier one is unknown.
  */
 import { TransientMap, TransientSet } from '@conclave/core/internal'
@@ -17,14 +17,14 @@ import {
   isSparse,
   jobAt,
   type Job,
-  type Parcel,
-} from '../format/parcel.ts'
+  type JobBatch,
+} from '../format/job-batch.ts'
 import { isSuspect } from '../transitions.ts'
 import { KeyLines, type InLines } from './key-lines.ts'
 
 /** A worker takes from another's share what has been ready for `afterMs`, if it has nothing else, or that is `olderMs` older. */
 const stealing = { afterMs: 20, olderMs: 1_000 }
-/** The names of this many deleted parcels are kept, so that a late report of an earlier state does not revive them. */
+/** The names of this many deleted batches are kept, so that a late report of an earlier state does not revive them. */
 const maxDeletedCount = 4_096
 
 /** The current time, as the leader has it at least, and as this process has it. */
@@ -33,10 +33,10 @@ export interface Times {
   readonly localMs: number
 }
 
-/** A parcel, with the values that it is ordered by. */
+/** A batch, with the values that it is ordered by. */
 interface Entry extends InLines<Entry> {
-  parcel: Parcel
-  /** Those of the parcel, or what `assume` has put in their place. */
+  batch: JobBatch
+  /** Those of the batch, or what `assume` has put in their place. */
   jobs: readonly Job[]
   isOwn: boolean
   /** When the oldest job that may start was due, and the local time since which there is one. */
@@ -47,22 +47,22 @@ interface Entry extends InLines<Entry> {
   expiryMs: number
 }
 
-/** Jobs of one parcel that may start. */
+/** Jobs of one batch that may start. */
 export interface Startable {
-  readonly parcel: Parcel
+  readonly batch: JobBatch
   readonly jobs: readonly Job[]
 }
 
-function isOlder({ parcel: a }: Entry, { parcel: b }: Entry): boolean {
+function isOlder({ batch: a }: Entry, { batch: b }: Entry): boolean {
   return a.czxid === b.czxid ? a.name < b.name : a.czxid < b.czxid
 }
 
 function startsBefore(a: Entry, b: Entry): boolean {
-  if (a.parcel.priority !== b.parcel.priority) return a.parcel.priority < b.parcel.priority
+  if (a.batch.priority !== b.batch.priority) return a.batch.priority < b.batch.priority
   return a.readyMs === b.readyMs ? isOlder(a, b) : a.readyMs < b.readyMs
 }
 
-export class ParcelIndex {
+export class JobIndex {
   readonly #times: Times
   readonly #onClaimer: (worker: string) => void
   readonly #entries = new TransientMap<string, Entry>()
@@ -77,16 +77,16 @@ export class ParcelIndex {
   /** Only those of its own share. */
   readonly #sparse = new TransientSet<Entry>()
   readonly #lines = new KeyLines<Entry>(isOlder)
-  /** The entries that wait for a replaced job, by the name of that job's parcel. */
+  /** The entries that wait for a replaced job, by the name of that job's batch. */
   readonly #followers = new Map<string, Set<Entry>>()
   #share = { index: 0, count: 1 }
 
-  /** `parcels` must include all that were created before the newest of them, and still exist. `onClaimer` gets the worker of each running job. */
-  constructor(times: Times, parcels: Parcel[], onClaimer: (worker: string) => void) {
+  /** `batches` must include all that were created before the newest of them, and still exist. `onClaimer` gets the worker of each running job. */
+  constructor(times: Times, batches: JobBatch[], onClaimer: (worker: string) => void) {
     this.#onClaimer = onClaimer
     this.#times = times
-    parcels.sort((a, b) => a.czxid - b.czxid || (a.name < b.name ? -1 : 1))
-    for (const parcel of parcels) this.onWatched(parcel.name, parcel)
+    batches.sort((a, b) => a.czxid - b.czxid || (a.name < b.name ? -1 : 1))
+    for (const batch of batches) this.onWatched(batch.name, batch)
   }
 
   /** True if jobs wait in the shares of other workers. */
@@ -113,48 +113,48 @@ export class ParcelIndex {
   /** The first suspect that may start. `startable` yields none of them. */
   get suspect(): Startable | undefined {
     const entry = this.#suspects.first
-    return entry && { parcel: entry.parcel, jobs: this.#readyJobs(entry).filter(isSuspect) }
+    return entry && { batch: entry.batch, jobs: this.#readyJobs(entry).filter(isSuspect) }
   }
 
-  parcel(name: string): Parcel | undefined {
-    return this.#entries.get(name)?.parcel
+  batch(name: string): JobBatch | undefined {
+    return this.#entries.get(name)?.batch
   }
 
   /** Notes a change that a watch reports. `undefined` stands for a deletion. */
-  onWatched(name: string, parcel: Parcel | undefined): void {
+  onWatched(name: string, batch: JobBatch | undefined): void {
     const entry = this.#entries.get(name)
-    if (parcel === undefined) this.#delete(name, entry)
+    if (batch === undefined) this.#delete(name, entry)
     else if (entry === undefined) {
-      if (!this.#deleted.has(name)) this.#setJobs(this.#add(parcel), parcel.jobs)
-    } else if (parcel.mzxid >= entry.parcel.mzxid) {
-      entry.parcel = parcel
-      this.#setJobs(entry, parcel.jobs)
+      if (!this.#deleted.has(name)) this.#setJobs(this.#add(batch), batch.jobs)
+    } else if (batch.mzxid >= entry.batch.mzxid) {
+      entry.batch = batch
+      this.#setJobs(entry, batch.jobs)
     }
   }
 
-  /** Returns true if the index has this state of a parcel or a later one, so that it need not be parsed. */
+  /** Returns true if the index has this state of a batch or a later one, so that it need not be parsed. */
   knows(name: string, mzxid: number): boolean {
-    return (this.parcel(name)?.mzxid ?? -1) >= mzxid || this.#deleted.has(name)
+    return (this.batch(name)?.mzxid ?? -1) >= mzxid || this.#deleted.has(name)
   }
 
   /** Notes a state that this process has read or written, perhaps ahead of the watch. */
-  onSeen(name: string, parcel: Parcel | undefined): void {
-    const mayWait = parcel?.jobs.some(({ key, after }) => (key ?? after) !== undefined) === true
-    if (!mayWait || this.#entries.has(name)) this.onWatched(name, parcel)
+  onSeen(name: string, batch: JobBatch | undefined): void {
+    const mayWait = batch?.jobs.some(({ key, after }) => (key ?? after) !== undefined) === true
+    if (!mayWait || this.#entries.has(name)) this.onWatched(name, batch)
   }
 
-  /** Takes ends for granted, so that their transaction can claim the next jobs of their keys. The next state of the parcel undoes it. */
+  /** Takes ends for granted, so that their transaction can claim the next jobs of their keys. The next state of the batch undoes it. */
   assume(name: string, jobs: readonly Job[]): void {
     const entry = this.#entries.get(name)
     if (entry?.links !== undefined) this.#setJobs(entry, jobs)
   }
 
-  /** Divides the parcels among `count` workers, of which this is number `index`. */
+  /** Divides the batches among `count` workers, of which this is number `index`. */
   share(index: number, count: number): void {
     if (index === this.#share.index && count === this.#share.count) return
     this.#share = { index, count }
     for (const entry of this.#entries.values()) {
-      if (entry.isOwn === this.#isOwn(entry.parcel.name)) continue
+      if (entry.isOwn === this.#isOwn(entry.batch.name)) continue
       this.#heapOf(entry).delete(entry)
       entry.isOwn = !entry.isOwn
       this.#heapOf(entry).toggle(entry, entry.readyMs !== Infinity)
@@ -176,57 +176,57 @@ export class ParcelIndex {
       const [own, foreign] = [this.#own.first, this.#foreign.first]
       if (foreign === undefined || localMs - foreign.readySinceMs < stealing.afterMs) return own
       if (own === undefined) return foreign
-      const lead = own.parcel.priority - foreign.parcel.priority
+      const lead = own.batch.priority - foreign.batch.priority
       return lead > 0 || (lead === 0 && own.readyMs - foreign.readyMs >= stealing.olderMs)
         ? foreign
         : own
     }
     for (const entry of visit(next, (one) => this.#heapOf(one)))
-      yield { parcel: entry.parcel, jobs: this.#readyJobs(entry).filter((job) => !isSuspect(job)) }
+      yield { batch: entry.batch, jobs: this.#readyJobs(entry).filter((job) => !isSuspect(job)) }
   }
 
-  /** Yields the parcels with a finished job whose time is up. */
-  *expired(nowMs: number): Generator<Parcel> {
+  /** Yields the batches with a finished job whose time is up. */
+  *expired(nowMs: number): Generator<JobBatch> {
     const heap = this.#expiring
     const next = (): Entry | undefined => heap.first
-    for (const { parcel, expiryMs } of visit(next, () => heap)) {
+    for (const { batch, expiryMs } of visit(next, () => heap)) {
       if (expiryMs > nowMs) return
-      yield parcel
+      yield batch
     }
   }
 
-  /** Returns the names of at most `count` parcels that this worker should compact. */
+  /** Returns the names of at most `count` batches that this worker should compact. */
   sparse(count: number): string[] {
     const names: string[] = []
-    for (const { parcel } of this.#sparse) if (names.push(parcel.name) === count) break
+    for (const { batch } of this.#sparse) if (names.push(batch.name) === count) break
     return names
   }
 
   /** Calls back with each running job. There are only as many as the workers have claimed. */
-  forEachRunning(onJob: (job: Job, parcel: string) => void): void {
-    for (const { parcel } of this.#running)
-      for (const job of parcel.jobs) if (job.state === 'running') onJob(job, parcel.name)
+  forEachRunning(onJob: (job: Job, batch: string) => void): void {
+    for (const { batch } of this.#running)
+      for (const job of batch.jobs) if (job.state === 'running') onJob(job, batch.name)
   }
 
   /** Yields the running jobs that were removed or replaced. */
   *discarded(): Generator<{ readonly place: JobPlace; readonly job: Job }> {
-    for (const { parcel } of this.#discarded)
-      for (const job of parcel.jobs)
-        if (job.fate !== undefined) yield { place: { parcel: parcel.name, at: job.at }, job }
+    for (const { batch } of this.#discarded)
+      for (const job of batch.jobs)
+        if (job.fate !== undefined) yield { place: { batch: batch.name, at: job.at }, job }
   }
 
-  #add(parcel: Parcel): Entry {
+  #add(batch: JobBatch): Entry {
     const entry: Entry = {
-      parcel,
-      jobs: parcel.jobs,
+      batch,
+      jobs: batch.jobs,
       links: undefined,
-      isOwn: this.#isOwn(parcel.name),
+      isOwn: this.#isOwn(batch.name),
       readyMs: Infinity,
       readySinceMs: 0,
       delayedMs: Infinity,
       expiryMs: Infinity,
     }
-    this.#entries.set(parcel.name, entry)
+    this.#entries.set(batch.name, entry)
     return entry
   }
 
@@ -239,7 +239,7 @@ export class ParcelIndex {
     this.#deleted.add(name)
     if (entry === undefined) return
     this.#entries.delete(name)
-    entry.parcel = { ...entry.parcel, jobs: [] }
+    entry.batch = { ...entry.batch, jobs: [] }
     this.#setJobs(entry, [])
   }
 
@@ -253,14 +253,14 @@ export class ParcelIndex {
     this.#noteFinished(entry)
     this.#noteRunning(entry)
     // Those that still have to wait register again.
-    const followers = this.#followers.get(entry.parcel.name)
-    this.#followers.delete(entry.parcel.name)
+    const followers = this.#followers.get(entry.batch.name)
+    this.#followers.delete(entry.batch.name)
     for (const follower of followers ?? []) this.#reorder(follower)
   }
 
   /** Puts an entry where its waiting jobs belong. */
   #reorder(entry: Entry): void {
-    const { createdMs } = entry.parcel
+    const { createdMs } = entry.batch
     const { earliestMs, localMs } = this.#times
     let [readyMs, delayedMs, hasSuspect] = [Infinity, Infinity, false]
     for (const job of this.#unblockedJobs(entry)) {
@@ -280,7 +280,7 @@ export class ParcelIndex {
   /** Goes by what is stored, since an end that is only assumed may still need its claim. */
   #noteRunning(entry: Entry): void {
     let [last, hasDiscarded]: [string | undefined, boolean] = [undefined, false]
-    for (const { state, worker = '', fate } of entry.parcel.jobs) {
+    for (const { state, worker = '', fate } of entry.batch.jobs) {
       if (state !== 'running') continue
       if (worker !== last) this.#onClaimer((last = worker))
       hasDiscarded ||= fate !== undefined
@@ -295,11 +295,11 @@ export class ParcelIndex {
       if (job.endedMs !== undefined) expiryMs = Math.min(expiryMs, expiryOf(job))
     entry.expiryMs = expiryMs
     this.#expiring.toggle(entry, expiryMs !== Infinity)
-    toggle(this.#sparse, entry, entry.isOwn && isSparse(entry.parcel))
+    toggle(this.#sparse, entry, entry.isOwn && isSparse(entry.batch))
   }
 
   #readyJobs(entry: Entry): Job[] {
-    const [{ createdMs }, { earliestMs }] = [entry.parcel, this.#times]
+    const [{ createdMs }, { earliestMs }] = [entry.batch, this.#times]
     return this.#unblockedJobs(entry).filter((job) => !isDelayed(job, createdMs, earliestMs))
   }
 
@@ -316,11 +316,11 @@ export class ParcelIndex {
     })
   }
 
-  /** Returns true if the job at the place `after` still exists. The entry is then reordered when that parcel changes. */
+  /** Returns true if the job at the place `after` still exists. The entry is then reordered when that batch changes. */
   #follows(entry: Entry, after: string): boolean {
     const place = parsePlace(after)
-    if (!place || !jobAt(this.#entries.get(place.parcel)?.jobs, place.at)) return false
-    this.#followers.set(place.parcel, (this.#followers.get(place.parcel) ?? new Set()).add(entry))
+    if (!place || !jobAt(this.#entries.get(place.batch)?.jobs, place.at)) return false
+    this.#followers.set(place.batch, (this.#followers.get(place.batch) ?? new Set()).add(entry))
     return true
   }
 

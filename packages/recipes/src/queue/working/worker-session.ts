@@ -1,5 +1,5 @@
 /**
- * A *shift* is a worker in one session. It has an ephemeral znode, whose name its claims carry. It follows the parcels,
+ * A *worker session* is a worker in one session. It has an ephemeral znode, whose name its claims carry. It follows the batches,
  * the settings and the other workers, and decides nothing.
  */
 import { CoordinationError, type Change, type Depth, type Session } from '@conclave/core'
@@ -7,29 +7,29 @@ import { link, type LinkedSignal } from '../../support/abort-signals.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import { retry } from '../../support/writes/retry.ts'
-import { parseParcel, type Parcel } from '../format/parcel.ts'
+import { parseBatch, type JobBatch } from '../format/job-batch.ts'
 import type { QueueState } from '../queue-state.ts'
-import { forEachParcel } from '../reading/parcels.ts'
-import { ParcelIndex } from './parcel-index.ts'
+import { forEachBatch } from '../reading/batches.ts'
+import { JobIndex } from './job-index.ts'
 
 /** How long the jobs of a vanished worker wait for its late ends. */
 const lateEndMs = 20_000
-/** A gap costs a read of all parcels, so the watch may fall far behind. `maxWatchBytes` still bounds it. */
+/** A gap costs a read of all batches, so the watch may fall far behind. `maxWatchBytes` still bounds it. */
 const highWaterMark = 100_000
 
-export class Shift {
+export class WorkerSession {
   readonly name: string
   readonly path: string
   readonly session: Session
-  /** Aborts when the shift ends, for any reason. */
+  /** Aborts when the worker session ends, for any reason. */
   readonly over: LinkedSignal
-  /** Aborts the signals of the jobs when the shift ends although its session lives. */
+  /** Aborts the signals of the jobs when the worker session ends although its session lives. */
   readonly stopping = link()
-  /** `undefined` while the parcels are being read. */
-  index: ParcelIndex | undefined
+  /** `undefined` while the batches are being read. */
+  index: JobIndex | undefined
   readonly #state: QueueState
   readonly #onChange: () => void
-  readonly #rosterDoubted: Wakeup
+  readonly #workersChanged: Wakeup
   /** The names of the live workers, sorted. */
   #live: readonly string[] = []
   /** The workers that have claims, and are gone, with the local time at which that was known. */
@@ -46,11 +46,11 @@ export class Shift {
     this.session = session
     this.#state = state
     this.#onChange = onChange
-    this.#rosterDoubted = new Wakeup(state.host.sessions.clock)
+    this.#workersChanged = new Wakeup(state.host.sessions.clock)
     this.over = link(signal)
     this.over.onRelease(() => {
       if (!session.alive.aborted) this.stopping.abort(this.over.reason)
-      this.#rosterDoubted.wake()
+      this.#workersChanged.wake()
       onChange()
     })
   }
@@ -60,7 +60,7 @@ export class Shift {
   }
 
   /** The local time from which `isDead` is true for some worker. */
-  get nextDeathMs(): number {
+  get nextCrashMs(): number {
     const claimers = this.#vanished.size === 0 ? undefined : this.#claimers()
     let sinceMs = Infinity
     for (const [name, ms] of this.#vanished)
@@ -96,7 +96,7 @@ export class Shift {
         return session.create(this.path, undefined, { mode: 'ephemeral' })
       }
       await Promise.all([this.#retry(create).catch(ignoring('NODE_EXISTS')), clock.learn(session)])
-      await Promise.all([this.#followParcels(), this.#followSettings(), this.#followWorkers()])
+      await Promise.all([this.#followBatches(), this.#followSettings(), this.#followWorkers()])
     } catch (error) {
       this.over.abort(error)
       throw error
@@ -105,34 +105,34 @@ export class Shift {
     }
   }
 
-  /** Deletes the znode. What is still claimed under its name then counts a death. */
+  /** Deletes the znode. What is still claimed under its name then counts a crash. */
   async leave(): Promise<void> {
     this.#certain?.release()
     await this.#retry(() => this.session.delete(this.path)).catch(ignoring('NO_NODE'))
   }
 
-  async #followParcels(): Promise<void> {
+  async #followBatches(): Promise<void> {
     const { layout } = this.#state
     let loadedZxid = 0
     const load = async (): Promise<void> => {
       this.index = undefined
       const zxid = await this.session.sync()
-      const parcels: Parcel[] = []
+      const batches: JobBatch[] = []
       const reading = { clock: this.#state.host.sessions.clock, signal: this.over.signal }
       // The watch reports the later ones, in their order.
-      await forEachParcel(this.session, layout, reading, (parcel) => {
-        if (parcel.czxid <= zxid) parcels.push(parcel)
+      await forEachBatch(this.session, layout, reading, (batch) => {
+        if (batch.czxid <= zxid) batches.push(batch)
       })
       loadedZxid = zxid
-      this.index = new ParcelIndex(this.#state.clock, parcels, this.#onClaimer)
-      this.#shareParcels()
+      this.index = new JobIndex(this.#state.clock, batches, this.#onClaimer)
+      this.#shareBatches()
     }
     await this.#watch(layout.jobs, 'subtree', load, (change) => {
-      const name = layout.parcelAt(change.path)
+      const name = layout.batchAt(change.path)
       if (name === undefined || this.index === undefined) return
       if (change.type === 'deleted') this.index.onWatched(name, undefined)
       else if (change.zxid > loadedZxid && !this.index.knows(name, change.zxid))
-        this.index.onWatched(name, parseParcel(name, change.path, change))
+        this.index.onWatched(name, parseBatch(name, change.path, change))
     })
   }
 
@@ -146,18 +146,18 @@ export class Shift {
   }
 
   async #followWorkers(): Promise<void> {
-    const { wake } = this.#rosterDoubted
-    const readOnDoubt = async (): Promise<void> => {
+    const { wake } = this.#workersChanged
+    const readOnChange = async (): Promise<void> => {
       while (!this.over.aborted) {
         await this.#retry(() => this.#readWorkers())
         this.#onChange()
-        await this.#rosterDoubted.wait(Infinity)
+        await this.#workersChanged.wait(Infinity)
       }
     }
     const load = (): Promise<void> => Promise.resolve().then(wake)
     await Promise.all([
       this.#watch(this.#state.layout.workers, 'children', load, wake),
-      readOnDoubt(),
+      readOnChange(),
     ])
   }
 
@@ -173,15 +173,15 @@ export class Shift {
     const gone = [...claimers].filter((name) => !this.#live.includes(name))
     this.#vanished = new Map(gone.map((name) => [name, this.#vanished.get(name) ?? clock.localMs]))
     this.#claimers().forEach(this.#onClaimer)
-    this.#shareParcels()
+    this.#shareBatches()
   }
 
-  #shareParcels(): void {
+  #shareBatches(): void {
     if (this.#live.length > 0) this.index?.share(this.#live.indexOf(this.name), this.#live.length)
   }
 
   readonly #onClaimer = (worker: string): void => {
-    if (!this.#live.includes(worker) && !this.#vanished.has(worker)) this.#rosterDoubted.wake()
+    if (!this.#live.includes(worker) && !this.#vanished.has(worker)) this.#workersChanged.wake()
   }
 
   /** Returns the workers that have a running job, or count against `maxRunning`. */
