@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config'
 /** Tests use the sources, so they need no build. Node gets these too: with `import`, `require` would load the wrong files. */
 const conditions = ['@conclave/source', 'node']
 
-/** The server for `npm run test:compat -- session`. Then only the suite that needs it runs. */
+/** The server for `npm run suite -- compat session`. Then only the suite that needs it runs. */
 const server = process.env['CONCLAVE_ZOOKEEPER']
 
 /**
@@ -39,7 +39,7 @@ const simulated = ['{packages/sim/test,test/simulated}/**/*.{long,deferred}.test
 /** CI sets this variable for each commit. */
 const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? ['**/*.deferred.test.ts'] : []
 
-/** Tests that start Debian's PostgreSQL and PgBouncer. `npm run test:postgres` runs them. */
+/** Tests that start Debian's PostgreSQL and PgBouncer. `npx vitest run --project postgres` runs them. */
 const postgres = ['{packages/*/test,test}/**/*.postgres.test.ts']
 
 const all =

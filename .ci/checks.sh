@@ -15,26 +15,26 @@ declare -rA check_budgets=(
 
 check_static() {
   step types $unhurried npm run check:types
-  step lint $unhurried npm run check:lint
-  step format $unhurried npm run check:format
+  step lint $unhurried npx oxlint
+  step format $unhurried npx oxfmt --check
   step 'API reference' $unhurried npm run docs
 }
 
 # Two settings, and three rules left out.
 check_model() {
   tools "${compiler[@]}" spin:spin
-  step model $unhurried npm run model -- database pair SAVE_BEFORE_COMMIT LEASE VOTE_BY_SWAP
+  step model $unhurried npm run suite -- model database pair SAVE_BEFORE_COMMIT LEASE VOTE_BY_SWAP
 }
 
 check_simulated() {
-  step simulation $unhurried npm run sim -- --first 4 --seeds 2 --workers 1
+  step simulation $unhurried npm run suite -- sim --first 4 --seeds 2 --workers 1
   tests simulated $unhurried env CONCLAVE_TEST_SAMPLE=true \
     "${vitest[@]}" --project simulated --testTimeout ${unhurried}000 --hookTimeout ${unhurried}000
 }
 
 # Enough to show that bugs can still be planted and found.
 check_mutants() {
-  step mutants $unhurried npm run mutants -- --fixed --workers 1 --part 1/288
+  step mutants $unhurried npm run suite -- mutants --fixed --workers 1 --part 1/288
 }
 
 # All quick tests, and the long ones that are not deferred. Then a few once more, with inline peers.
@@ -48,7 +48,7 @@ check_tests() {
 
 # The package, installed from its tarball.
 check_package() {
-  step 'install as a user' 900 npm run test:install -- tarball
+  step 'install as a user' 900 npm run suite -- install tarball
 }
 
 # A pair's rollout from the last release and back, with a kill. Then its locks under faults. Needs root.
@@ -61,8 +61,8 @@ check_released() {
 # Faults of disks and networks, which need root, and the tests with a real PostgreSQL.
 check_faults() {
   tools "${for_faults[@]}" "$postgres" "$pgbouncer"
-  step faults 600 env CI=true npm run faults -- 'shared: killed all'
-  step fencing 120 npm run test:fencing
+  step faults 600 env CI=true npm run suite -- faults 'shared: killed all'
+  step fencing 120 npm run suite -- fencing
   tests database 600 "${vitest[@]}" --project postgres
 }
 
@@ -110,12 +110,12 @@ check_limits() {
 # A client of ZooKeeper.
 check_clients() {
   tools "${java[@]}" "$python"
-  step compat 900 npm run test:compat -- kazoo kazoo-survives --kills 2
+  step compat 900 npm run suite -- compat kazoo kazoo-survives --kills 2
 }
 
 # The dashboard in Chromium, and the links of the manual's Markdown.
 check_browser() {
   tools chromium:chromium
-  step links 300 npm run test:manual -- --links
-  step dashboard 480 npm run test:dashboard
+  step links 300 npm run suite -- manual --links
+  step dashboard 480 npm run suite -- dashboard
 }

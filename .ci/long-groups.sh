@@ -41,39 +41,39 @@ long_all-tests() {
 
 # Models, simulations and mutants
 
-short_all-mutants() { step mutants $unhurried npm run mutants -- --fixed --workers 1 --part "$(slice 96)"; }
-long_all-mutants() { step "mutants $1/$2" $hour npm run mutants -- --fixed --part "$1/$2"; }
+short_all-mutants() { step mutants $unhurried npm run suite -- mutants --fixed --workers 1 --part "$(slice 96)"; }
+long_all-mutants() { step "mutants $1/$2" $hour npm run suite -- mutants --fixed --part "$1/$2"; }
 
 short_all-models() {
   tools "${compiler[@]}" spin:spin
-  step models $unhurried npm run model -- --part "$(slice 24)"
+  step models $unhurried npm run suite -- model --part "$(slice 24)"
 }
 
 long_all-models() {
   tools "${compiler[@]}" spin:spin
-  step 'every setting and rule' $((hour / 2)) npm run model
-  step 'longer logs' $((hour / 2)) npm run model -- --deep
+  step 'every setting and rule' $((hour / 2)) npm run suite -- model
+  step 'longer logs' $((hour / 2)) npm run suite -- model --deep
 }
 
-short_long-simulation() { step simulation $unhurried npm run sim -- --first $seed --seeds 10 --workers 1; }
+short_long-simulation() { step simulation $unhurried npm run suite -- sim --first $seed --seeds 10 --workers 1; }
 
 long_long-simulation() {
-  step simulation $hour npm run sim -- --first $seed --seeds 500
-  step 'equal traces' 600 npm run sim -- --first $seed --seeds 4 --twice
+  step simulation $hour npm run suite -- sim --first $seed --seeds 500
+  step 'equal traces' 600 npm run suite -- sim --first $seed --seeds 4 --twice
 }
 
-# seeds SCRIPT COUNT PART PARTS: runs one part of COUNT seeds, half of it on each of two cores.
+# seeds SUITE COUNT PART PARTS: runs one part of COUNT seeds, half of it on each of two cores.
 seeds() {
   local count=$(($2 / $4))
   local first=$((($3 - 1) * count + seed)) half=$((count / 2))
-  step "$1 from $first" $hour npm run "$1" -- --first $first --seeds $half &
-  step "$1 from $((first + half))" $hour npm run "$1" -- --first $((first + half)) --seeds $((count - half))
+  step "$1 from $first" $hour npm run suite -- "$1" --first $first --seeds $half &
+  step "$1 from $((first + half))" $hour npm run suite -- "$1" --first $((first + half)) --seeds $((count - half))
   wait $!
 }
 
 short_long-recipes() {
-  step recipes $unhurried npm run sim:recipes -- --first $seed --seeds 1 --session "$(pick 1 embedded socket port leaseless-port)"
-  step locks $unhurried npm run sim:locks -- --first $seed --seeds 3
+  step recipes $unhurried npm run suite -- sim:recipes --first $seed --seeds 1 --session "$(pick 1 embedded socket port leaseless-port)"
+  step locks $unhurried npm run suite -- sim:locks --first $seed --seeds 3
 }
 
 long_long-recipes() {
@@ -81,15 +81,15 @@ long_long-recipes() {
   seeds sim:locks 1000 "$@"
 }
 
-short_long-channels() { step channels $unhurried npm run sim:channels -- --first $seed --seeds 5; }
+short_long-channels() { step channels $unhurried npm run suite -- sim:channels --first $seed --seeds 5; }
 long_long-channels() { seeds sim:channels 500 1 1; }
 
-short_long-formation() { step formation $unhurried npm run sim:formation -- --first $seed --seeds 2; }
+short_long-formation() { step formation $unhurried npm run suite -- sim:formation --first $seed --seeds 2; }
 
 # Each of the four parts runs two kinds side by side. One process gets all seeds of a kind, so that it can demand the rare cases.
 long_long-formation() {
   local pairs=('backup registry' 'healing interruptions' 'setbacks operations' 'lags faults') first second
-  local run=(npm run sim:formation -- --first $seed --seeds 500 --kind)
+  local run=(npm run suite -- sim:formation --first $seed --seeds 500 --kind)
   read -r first second <<<"${pairs[$1 - 1]}"
   step "$first" $hour "${run[@]}" "$first" &
   step "$second" $hour "${run[@]}" "$second"
@@ -98,48 +98,48 @@ long_long-formation() {
   wait $!
 }
 
-short_long-differentials() { step differential $unhurried npm run differential -- --seed $seed --programs 100; }
+short_long-differentials() { step differential $unhurried npm run suite -- differential --seed $seed --programs 100; }
 
 long_long-differentials() {
   tools "${java[@]}"
-  step differential $((hour / 2)) npm run differential -- --seed $seed
-  step 'zookeeper diff' $((hour / 2)) npm run test:zookeeper-diff -- --seed $seed
+  step differential $((hour / 2)) npm run suite -- differential --seed $seed
+  step 'zookeeper diff' $((hour / 2)) npm run suite -- zookeeper-diff --seed $seed
 }
 
 # Faults of disks and networks. They need root.
 
 short_all-crash-states() {
   tools "${compiler[@]}" strace:strace
-  step 'crash states' $unhurried npm run crash-states -- --short --turn $seed
+  step 'crash states' $unhurried npm run suite -- crash-states --short --turn $seed
 }
 
 long_all-crash-states() {
   tools "${compiler[@]}" strace:strace
-  step 'every crash state' $hour npm run crash-states
+  step 'every crash state' $hour npm run suite -- crash-states
 }
 
 short_all-faults() {
   tools "${for_faults[@]}"
-  step faults 900 env CI=true npm run faults -- --seed $seed --part "$(slice 16)"
+  step faults 900 env CI=true npm run suite -- faults --seed $seed --part "$(slice 16)"
 }
 
 long_all-faults() {
   tools "${for_faults[@]}"
-  step 'every fault' $hour env CI=true npm run faults -- --seed $seed
+  step 'every fault' $hour env CI=true npm run suite -- faults --seed $seed
 }
 
 # Random faults, and fuzzing.
 short_soak() {
   tools "${for_faults[@]}"
-  step soak 900 env CI=true npm run faults -- --soak 1s --seed $seed
-  step fuzz 300 npm run fuzz -- --frames 5000 --seed $seed
+  step soak 900 env CI=true npm run suite -- faults --soak 1s --seed $seed
+  step fuzz 300 npm run suite -- fuzz --frames 5000 --seed $seed
 }
 
 long_soak() {
   tools "${for_faults[@]}"
-  step soak $((hour * 2 / 3)) env CI=true npm run faults -- --soak 30m --seed $seed
-  step fuzz 900 npm run fuzz -- --seed $seed
-  step 'slow clients and floods' 900 npm run fuzz -- --scenarios
+  step soak $((hour * 2 / 3)) env CI=true npm run suite -- faults --soak 30m --seed $seed
+  step fuzz 900 npm run suite -- fuzz --seed $seed
+  step 'slow clients and floods' 900 npm run suite -- fuzz --scenarios
 }
 
 # Replicas with shared storage, each in a network namespace. They need root and micromamba.
@@ -278,7 +278,7 @@ long_long-bucket() {
 # on_cloud CLOUD PROGRAM…: runs them on an emulator, with no network but loopback.
 on_cloud() {
   PATH="$PATH:$scratch/clouds/node_modules/.bin" step "$1" 900 env CLOUD="$1" unshare --net sh -c \
-    "ip link set lo up && npm run acceptance -- bucket --short ${*:2}"
+    "ip link set lo up && npm run suite -- bucket --short ${*:2}"
 }
 
 for_clouds() {
@@ -340,7 +340,7 @@ long_kubernetes-bucket() { kubernetes --registry; }
 # Recoveries and backups in real containers with a read-only root. Needs root.
 short_hardened() {
   tools runc:runc
-  step hardened 900 npm run test:hardened
+  step hardened 900 npm run suite -- hardened
 }
 
 # Replicas that fill the memory and the disks of real containers. Needs root.
@@ -371,13 +371,13 @@ long_stopping() {
 }
 
 short_stores() {
-  step libraries 600 npm run test:libraries
+  step libraries 600 npm run suite -- libraries
   suite 900 stores --short $(pick 2 {fastify-rate-limit,nestjs-throttler,express-session,fastify-session} local-{mixed,logout,outage-worker})
 }
 
 long_stores() {
   tools redis-server:redis-server
-  step libraries 600 npm run test:libraries
+  step libraries 600 npm run suite -- libraries
   suite $hour stores
 }
 
@@ -394,16 +394,16 @@ short_examples() {
 # Clients of ZooKeeper, and a comparison with its server.
 short_all-clients() {
   tools "${for_clients[@]}"
-  step 'zookeeper diff' 360 npm run test:zookeeper-diff -- --requests 1000 --seed $seed
-  step clients 900 npm run test:compat -- --kills 2 \
+  step 'zookeeper diff' 360 npm run suite -- zookeeper-diff --requests 1000 --seed $seed
+  step clients 900 npm run suite -- compat --kills 2 \
     $(pick 2 kazoo-{recipes,shares} java curator{,-shares} zkcli c cli_mt go examples sasl{,-session} {java,curator,zkcli,c,go,node}-survives)
 }
 
 long_all-clients() {
   tools "${for_clients[@]}"
-  step 'every client' $((hour / 4)) npm run test:compat
-  step Kafka $((hour / 4)) npm run test:compat -- kafka
-  step 'all tests of kazoo' $((hour * 3 / 4)) npm run test:kazoo
+  step 'every client' $((hour / 4)) npm run suite -- compat
+  step Kafka $((hour / 4)) npm run suite -- compat kafka
+  step 'all tests of kazoo' $((hour * 3 / 4)) npm run suite -- kazoo
 }
 
 # Releases and packages
@@ -411,34 +411,34 @@ long_all-clients() {
 short_all-released() {
   tools "$postgres"
   step 'released examples' 1200 "${source[@]}" test/compat/released/run.ts
-  step 'stored data' 900 npm run test:stored-data -- --short
+  step 'stored data' 900 npm run suite -- stored-data --short
 }
 
 long_all-released() {
   tools "$postgres"
   step 'released examples' 1200 "${source[@]}" test/compat/released/run.ts
-  step 'data of every release' $hour npm run test:stored-data
+  step 'data of every release' $hour npm run suite -- stored-data
   step 'split keys' 1200 "${source[@]}" test/compat/released/split-keys/run.ts
 }
 
-short_all-installs() { step 'another way to install' 1800 npm run test:install -- $(pick 1 guide tools mounts managers keyv git folder fresh-clone); }
-long_all-installs() { step 'every way to install' $hour npm run test:install; }
+short_all-installs() { step 'another way to install' 1800 npm run suite -- install $(pick 1 guide tools mounts managers keyv git folder fresh-clone); }
+long_all-installs() { step 'every way to install' $hour npm run suite -- install; }
 
 # Other runtimes, Windows under Wine, and development servers.
-short_hosts() { step hosts 900 npm run test:hosts -- $(pick 1 node old-node bun deno permission nodemon nitro nest-11); }
+short_hosts() { step hosts 900 npm run suite -- hosts $(pick 1 node old-node bun deno permission nodemon nitro nest-11); }
 
 long_hosts() {
   tools wine:wine wine64:/usr/lib/wine/wine64
-  step hosts $hour npm run test:hosts
+  step hosts $hour npm run suite -- hosts
 }
 
 short_binary() {
   step 'build binary' 240 npm run build:binary
-  step binary 180 npm run test:binary
+  step binary 180 npm run suite -- binary
 }
 
 # The manual as a site, in Chromium.
 short_site() {
   tools chromium:chromium
-  step manual 900 npm run test:manual
+  step manual 900 npm run suite -- manual
 }

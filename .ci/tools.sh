@@ -51,12 +51,12 @@ readonly unhurried=3000
 readonly source=(node --conditions=@conclave/source)
 readonly vitest=(node_modules/.bin/vitest run)
 
-# suite SECONDS [VARIABLE=VALUE…] NAME [ARGUMENT…]: runs a suite of `npm run acceptance`.
+# suite SECONDS [VARIABLE=VALUE…] NAME [ARGUMENT…]: runs a suite of `npm run suite`.
 suite() {
   local seconds=$1 variables=()
   shift
   while [[ $1 == *=* ]]; do variables+=("$1") && shift; done
-  step "$1${variables[*]:+ with ${variables[*]}}" "$seconds" ${variables[*]:+env} "${variables[@]}" npm run acceptance -- "$@"
+  step "$1${variables[*]:+ with ${variables[*]}}" "$seconds" ${variables[*]:+env} "${variables[@]}" npm run suite -- "$@"
 }
 
 # pick COUNT NAME…: prints so many of the names. The seed chooses them, so that every name gets its turn.

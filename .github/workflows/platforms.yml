@@ -34,4 +34,4 @@ jobs:
       - if: matrix.check == 'quick-suite'
         run: npm test
       - if: matrix.check == 'readme-example'
-        run: npm run test:hosts -- this-node
+        run: npm run suite -- hosts this-node

@@ -1,4 +1,4 @@
-/** Runs the tests of the command line on the server that `npm run test:compat` has started. */
+/** Runs the tests of the command line on the server that `npm run suite -- compat` has started. */
 import '../../packages/cli/test/dump-commands.long.test.ts'
 import '../../packages/cli/test/locks-command.test.ts'
 import '../../packages/cli/test/owner-commands.long.test.ts'

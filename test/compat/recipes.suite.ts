@@ -1,4 +1,4 @@
-/** Runs the suite of recipes on the server that `npm run test:compat` has started. */
+/** Runs the suite of recipes on the server that `npm run suite -- compat` has started. */
 import { wireSuite } from '../../packages/conclave/test/recipes/wire-suite.ts'
 
 const servers = process.env['CONCLAVE_ZOOKEEPER'] ?? ''

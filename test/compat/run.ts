@@ -1,5 +1,5 @@
 /**
- * `npm run test:compat -- [names] [--short] [--apache] [--list]`: runs existing clients of ZooKeeper, each on three
+ * `npm run suite -- compat [names] [--short] [--apache] [--list]`: runs existing clients of ZooKeeper, each on three
  * peers of its own. `session` and `session-3.5` run our own sessions on Apache ZooKeeper. The
  * clients are installed first; a client that cannot be installed is a failure.
  *

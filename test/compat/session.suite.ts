@@ -1,4 +1,4 @@
-/** Runs the suite of sessions on the server that `npm run test:compat` has started. */
+/** Runs the suite of sessions on the server that `npm run suite -- compat` has started. */
 import { connect } from 'conclave'
 import { sessionSuite } from '../../packages/conclave/test/conformance/session-suite.ts'
 import { olderZooKeeperVersion } from '../support/processes/apache-zookeeper.ts'

@@ -22,9 +22,9 @@ export const commandsOf = (groups: string, seed = 1): string[] =>
     .split('\n')
     .map((line) => line.replace(/^\S+ /, ''))
 
-/** The program of each name of `npm run acceptance`. */
+/** The program of each name of `npm run suite`. */
 export const suites = new Map(
-  [...readText('test/system/acceptance.ts').matchAll(/^ {2}(\w+): \[\s*'(\S+)'/gm)].map(
+  [...readText('test/suite.ts').matchAll(/^ {2}'?([\w:-]+)'?: \[\s*'(\S+)'/gm)].map(
     ([, name = '', path = '']) => [name, path],
   ),
 )
@@ -34,6 +34,6 @@ export const expanded = (command: string): string =>
   command
     .replace(scriptCall, (_, name: string) => expanded(scripts[name] ?? `NO-SCRIPT-${name}`))
     .replace(
-      /test\/system\/acceptance\.ts (\S+)/,
+      /test\/suite\.ts (\S+)/,
       (_, name: string) => suites.get(name) ?? `test/NO-SUITE-${name}.ts`,
     )

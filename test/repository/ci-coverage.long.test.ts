@@ -15,7 +15,7 @@ const files = listFiles()
 
 describe('scripts and programs', () => {
   /** These check nothing, or only call others. */
-  const others = /^(bench|build|chat|check|fix|manual|prepack|prepare|test:long)$/
+  const others = /^(api|bench|build|chat|check|fix|manual|prepack|prepare|suite)$/
 
   test('a group runs every script that is a check', () => {
     const namesIn = (command: string): string[] =>
@@ -52,10 +52,9 @@ describe('scripts and programs', () => {
     )
   }
 
-  test('each commit runs a sample of every suite of npm run acceptance, except that of the option backup', () => {
+  test('a release runs every suite, except the tests of kazoo', () => {
     expect(suites.size).toBeGreaterThan(0)
-    expect(unrunIn(ofCommits)).toEqual(['bucket'])
-    expect(unrunIn(ofHour)).toEqual([])
+    expect(unrunIn(ofHour)).toEqual(['kazoo'])
   })
 
   test('a command that a long group divides runs in all its parts', () => {
@@ -74,18 +73,18 @@ describe('scripts and programs', () => {
   const runKinds = kindList![1]!.match(/\w+/g)!
 
   test.each([
-    /^npm run mutants -- --fixed --part/,
-    /^npm run crash-states$/,
-    /^npm run test:install$/,
-    /npm run faults -- --seed \d+$/,
-    /npm run faults -- --soak /,
-    /^npm run fuzz -- --scenarios$/,
-    /npm run test:stored-data$/,
+    /^npm run suite -- mutants --fixed --part/,
+    /^npm run suite -- crash-states$/,
+    /^npm run suite -- install$/,
+    /npm run suite -- faults --seed \d+$/,
+    /npm run suite -- faults --soak /,
+    /^npm run suite -- fuzz --scenarios$/,
+    /npm run suite -- stored-data$/,
     /kubernetes\/run\.ts$/,
     /kubernetes\/run\.ts --registry$/,
     /bucket\/google-failures\.ts$/,
     /install\/with-bucket\.ts$/,
-    ...runKinds.map((kind) => new RegExp(`^npm run sim:formation .* --kind ${kind}$`)),
+    ...runKinds.map((kind) => new RegExp(`^npm run suite -- sim:formation .* --kind ${kind}$`)),
   ])('a long group runs the form %s', (form) => {
     expect(ofLongGroups).toContainEqual(expect.stringMatching(form))
   })

@@ -9,7 +9,7 @@ export type NamedPrograms = Readonly<Record<string, readonly [path: string, abou
 export async function runNamed(script: string, programs: NamedPrograms): Promise<void> {
   const [name = '', ...rest] = process.argv.slice(2)
   if (!Object.hasOwn(programs, name)) {
-    const rows = Object.entries(programs).map(([one, [, about]]) => `  ${one.padEnd(12)} ${about}`)
+    const rows = Object.entries(programs).map(([one, [, about]]) => `  ${one.padEnd(14)} ${about}`)
     const usage = `npm run ${script} -- NAME [arguments], where NAME is one of:`
     if (name !== '' && name !== '--help') writeSync(2, `There is no ${script} ${name}.\n`)
     writeSync(2, `${[usage, ...rows].join('\n')}\n`)

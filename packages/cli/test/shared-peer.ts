@@ -1,5 +1,5 @@
 /**
- * One peer for all tests of a file, with a port for ZooKeeper clients. `npm run test:compat -- session` gives a server of
+ * One peer for all tests of a file, with a port for ZooKeeper clients. `npm run suite -- compat session` gives a server of
  * Apache ZooKeeper instead.
  */
 import { mkdtemp, rm } from 'node:fs/promises'

@@ -348,7 +348,7 @@ function render({ file, title, preface, chapters }: Page): string {
   const anchorOf = (chapter: string): string => chapter.toLowerCase().replaceAll(' ', '-')
   const parts = [
     `# ${title}`,
-    '<!-- Generated from doc comments by `npm run docs:options`. Edit the comments, not this page. -->',
+    '<!-- Generated from doc comments by `npm run api`. Edit the comments, not this page. -->',
     preface,
     'An option that names no default has none. `Bytes` is `Uint8Array | string`.',
     Object.keys(chapters)
@@ -370,9 +370,7 @@ for (const page of pages) {
   const [path, text] = [join(root, 'docs', page.file), render(page)]
   if (!process.argv.includes('--check')) writeFileSync(path, text)
   else if (readFileSync(path, 'utf8') !== text) {
-    problems.push(
-      `docs/${page.file} is out of date: run \`npm run docs:options\` and commit the result`,
-    )
+    problems.push(`docs/${page.file} is out of date: run \`npm run api\` and commit the result`)
   }
 }
 for (const problem of problems) process.stderr.write(`${problem}\n`)

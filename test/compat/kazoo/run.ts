@@ -1,5 +1,5 @@
 /**
- * `npm run test:kazoo -- [tests] [--conclave]`: runs the tests of the client kazoo, which start and stop
+ * `npm run suite -- kazoo [tests] [--conclave]`: runs the tests of the client kazoo, which start and stop
  * three servers, on `conclave serve` and on Apache ZooKeeper. Each test that Apache ZooKeeper passes must
  * pass here, except those in `differences`. Without names it runs all tests; a name is a file, a class or a
  * test, as `test_client.py::TestReconfig`.

@@ -1,7 +1,7 @@
 /**
  * The requests that the comparison leaves out, because a peer answers them differently on purpose,
  * or because ZooKeeper itself has more than one answer. docs/internals/zookeeper-parity.md has the reasons.
- * `npm run test:zookeeper-diff -- --not-asked` prints this list.
+ * `npm run suite -- zookeeper-diff --not-asked` prints this list.
  */
 export const notAsked: readonly string[] = [
   'ACLs with unknown permission bits, or with null as scheme or id',

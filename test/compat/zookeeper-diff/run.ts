@@ -1,12 +1,12 @@
 /**
- * `npm run test:zookeeper-diff`: sends the same requests to a peer and to a server of Apache
+ * `npm run suite -- zookeeper-diff`: sends the same requests to a peer and to a server of Apache
  * ZooKeeper. The answers must be equal.
  *
- *   npm run test:zookeeper-diff -- --requests 100000       this many requests
- *   npm run test:zookeeper-diff -- --server 3.8.0          another version
- *   npm run test:zookeeper-diff -- --seed 42               other programs
- *   npm run test:zookeeper-diff -- --program FILE          one that differed, after shrinking
- *   npm run test:zookeeper-diff -- --not-asked             lists the requests that are left out
+ *   npm run suite -- zookeeper-diff --requests 100000       this many requests
+ *   npm run suite -- zookeeper-diff --server 3.8.0          another version
+ *   npm run suite -- zookeeper-diff --seed 42               other programs
+ *   npm run suite -- zookeeper-diff --program FILE          one that differed, after shrinking
+ *   npm run suite -- zookeeper-diff --not-asked             lists the requests that are left out
  *
  * Exits with 1 if the answers differ. See docs/internals/test-suites.md.
  */
@@ -121,7 +121,7 @@ async function explain(pair: Pair, program: Program, difference: Difference): Pr
   for (const [index, action] of small.actions.entries()) {
     console.log(`  ${index === last.action ? '>' : ' '} ${JSON.stringify(action)}`)
   }
-  console.log(`npm run test:zookeeper-diff -- --server ${version} --program ${file}\n`)
+  console.log(`npm run suite -- zookeeper-diff --server ${version} --program ${file}\n`)
 }
 
 async function replay(file: string): Promise<number> {

@@ -1,5 +1,5 @@
 /**
- * `npm run test:binary`: tests the executable of `npm run build:binary`, alone in an empty folder,
+ * `npm run suite -- binary`: tests the executable of `npm run build:binary`, alone in an empty folder,
  * without Node in its PATH. First it serves alone. Then three of them lose their leader, once by
  * SIGKILL and once by SIGTERM, but no acknowledged write.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run test:dashboard`: the pages of `conclave/dashboard` in Chromium, on three peers with a service. With `--measure` it prints how long
+ * `npm run suite -- dashboard`: the pages of `conclave/dashboard` in Chromium, on three peers with a service. With `--measure` it prints how long
  * the first screen takes with 10,000 znodes and 1,000 sessions, and with `--measure-queue` only what a backlog costs. With `--screenshot FILE` it also takes the picture of the
  * manual, and with `--job-screenshot FILE` one of a job's page. Needs Debian's `chromium`.
  */

@@ -1,4 +1,4 @@
-/** examples/fastify-service.ts as a process. `npm run acceptance -- stores` has its stores on three replicas. */
+/** examples/fastify-service.ts as a process. `npm run suite -- stores` has its stores on three replicas. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
 /**
- * `npm run test:hosts -- [names]`: the packed package on the runtimes and under the tools of docs/start/installing.md. It takes
+ * `npm run suite -- hosts [names]`: the packed package on the runtimes and under the tools of docs/start/installing.md. It takes
  * minutes, and needs Linux on x64 and Wine, which `.ci/run hosts` installs. Only `this-node` is meant for macOS and Windows too.
  */
 import { mkdtempSync, rmSync } from 'node:fs'

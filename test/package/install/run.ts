@@ -1,9 +1,9 @@
 /**
- * `npm run test:install`: what people get who install Conclave. Packs the repository, installs it as a tarball, by
+ * `npm run suite -- install`: what people get who install Conclave. Packs the repository, installs it as a tarball, by
  * its git URL and as a folder into empty projects, and uses it there as they do: with
  * `import`, `require`, TypeScript, Jest, Vitest and esbuild, and as `npx conclave serve`.
  *
- * `npm run test:install -- NAME…` runs only these of the checks at the end of this file.
+ * `npm run suite -- install NAME…` runs only these of the checks at the end of this file.
  */
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'

@@ -1,5 +1,5 @@
 /**
- * `npm run test:manual`: starts `npm run manual`, and reads the site in Chromium, wide and narrow. `--screenshots FOLDER`
+ * `npm run suite -- manual`: starts `npm run manual`, and reads the site in Chromium, wide and narrow. `--screenshots FOLDER`
  * saves pictures. Needs Debian's `chromium`. `--links` builds no site, and only checks the links and anchors of the Markdown.
  */
 import assert from 'node:assert/strict'

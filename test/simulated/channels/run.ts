@@ -1,9 +1,9 @@
 /**
- * `npm run sim:channels`: runs direct channels under random faults in virtual time. It looks for duplicates, a wrong order,
+ * `npm run suite -- sim:channels`: runs direct channels under random faults in virtual time. It looks for duplicates, a wrong order,
  * losses without a gap, and gaps without a failure.
  *
- *   npm run sim:channels -- --seeds 500 --first 1         500 seeds from 1 on
- *   npm run sim:channels -- --first 42 --seeds 1 --trace  one seed, with all that happened
+ *   npm run suite -- sim:channels --seeds 500 --first 1         500 seeds from 1 on
+ *   npm run suite -- sim:channels --first 42 --seeds 1 --trace  one seed, with all that happened
  *
  * Exits with 1 if a run fails, and prints the command that repeats it.
  */
@@ -28,7 +28,7 @@ function numberOf(name: 'seeds' | 'first'): number {
 const [first, seeds] = [numberOf('first'), numberOf('seeds')]
 const total = { deliveries: 0, gaps: 0, failures: 0 }
 for (let seed = first; seed < first + seeds; seed += 1) {
-  const repeat = `repeat with: npm run sim:channels -- --first ${seed} --seeds 1 --trace`
+  const repeat = `repeat with: npm run suite -- sim:channels --first ${seed} --seeds 1 --trace`
   const { findings, trace, counts } = await runSeed(seed).catch((cause: unknown) => {
     throw new Error(`seed ${seed} has thrown; ${repeat}`, { cause })
   })

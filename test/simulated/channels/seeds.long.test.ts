@@ -1,4 +1,4 @@
-/** A sample of the seeds of `npm run sim:channels`. Each planted bug of the relay fails one of these tests. */
+/** A sample of the seeds of `npm run suite -- sim:channels`. Each planted bug of the relay fails one of these tests. */
 import { beforeAll, expect, test } from 'vitest'
 import type { Finding } from './history.ts'
 import { runSeed, type Outcome } from './run-seed.ts'

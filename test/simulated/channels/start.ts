@@ -1,4 +1,4 @@
-/** `npm run sim:channels`: bundles run.ts into one file, which runs faster, and runs it. */
+/** `npm run suite -- sim:channels`: bundles run.ts into one file, which runs faster, and runs it. */
 import { asOneFile } from '../../support/processes/one-file.ts'
 import { answerHelp } from '../../support/usage.ts'
 

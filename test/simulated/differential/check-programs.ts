@@ -69,6 +69,6 @@ export function describeFailure({ seed, path, program, error }: Failure): string
     describeProgram(program),
     error,
     `For counter-examples.ts: ${JSON.stringify(program)}`,
-    `Repeat with: npm run differential -- --seed ${seed} --replay ${path}`,
+    `Repeat with: npm run suite -- differential --seed ${seed} --replay ${path}`,
   ].join('\n\n')
 }

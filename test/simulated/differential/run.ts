@@ -1,9 +1,9 @@
 /**
- * `npm run differential`: runs random programs on the core and on a model of it.
+ * `npm run suite -- differential`: runs random programs on the core and on a model of it.
  *
- *   npm run differential -- --programs 100000 --jobs 2   this many, in two processes
- *   npm run differential -- --seed 42                    other programs
- *   npm run differential -- --seed 42 --replay 17:3:0    one that differed, as small as possible
+ *   npm run suite -- differential --programs 100000 --jobs 2   this many, in two processes
+ *   npm run suite -- differential --seed 42                    other programs
+ *   npm run suite -- differential --seed 42 --replay 17:3:0    one that differed, as small as possible
  *
  * Exits with 1 if core and model differ, or if enough programs never reached an expected case
  * (reached.ts). See docs/internals/test-suites.md.

@@ -1,8 +1,8 @@
 /**
- * `npm run sim:formation`: runs replicas with discovery under random faults in virtual time, and checks the invariants.
+ * `npm run suite -- sim:formation`: runs replicas with discovery under random faults in virtual time, and checks the invariants.
  *
- *   npm run sim:formation -- --seeds 2000 --first 1                     2,000 seeds from 1 on, each with every kind of run
- *   npm run sim:formation -- --seeds 1 --first 42 --kind lags --trace   one run, with all that happened
+ *   npm run suite -- sim:formation --seeds 2000 --first 1                     2,000 seeds from 1 on, each with every kind of run
+ *   npm run suite -- sim:formation --seeds 1 --first 42 --kind lags --trace   one run, with all that happened
  *
  * The kinds are faults, operations, lags, healing, interruptions, setbacks, backup, registry, database and life: see random-runs.ts. Exits with 1 if a run
  * fails, and prints the command that repeats it. From 500 seeds on, it also fails if a kind never reaches one of its rare cases.
@@ -45,7 +45,7 @@ async function runSeeds(kind: RunKind): Promise<void> {
     writeCount += world.oracle.writeCount
     healedMs = Math.max(healedMs, world.healedMs)
     if (values.trace) console.log(world.trace.join('\n'))
-    const command = `npm run sim:formation -- --first ${seed} --seeds 1 --kind ${kind} --trace`
+    const command = `npm run suite -- sim:formation --first ${seed} --seeds 1 --kind ${kind} --trace`
     if (failure !== undefined) fail(`seed ${seed} failed: ${failure}\nrepeat with: ${command}`)
   }
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)

@@ -1,8 +1,8 @@
 /**
- * `npm run sim:locks`: runs the lock table under random faults in virtual time, and checks the rules L1 to L10.
+ * `npm run suite -- sim:locks`: runs the lock table under random faults in virtual time, and checks the rules L1 to L10.
  *
- *   npm run sim:locks -- --seeds 1000 --first 1      1,000 seeds from 1 on
- *   npm run sim:locks -- --first 42 --seeds 1 --trace   one seed, with all that happened
+ *   npm run suite -- sim:locks --seeds 1000 --first 1      1,000 seeds from 1 on
+ *   npm run suite -- sim:locks --first 42 --seeds 1 --trace   one seed, with all that happened
  *
  * Exits with 1 if a run fails, and prints the command that repeats it.
  */
@@ -25,7 +25,7 @@ if (!Number.isSafeInteger(first) || !Number.isSafeInteger(seedCount) || first < 
   )
 const maxFailures = 5
 let [seed, failureCount, ownerCount] = [first, 0, 0]
-const command = (): string => `npm run sim:locks -- --first ${seed} --seeds 1 --trace`
+const command = (): string => `npm run suite -- sim:locks --first ${seed} --seeds 1 --trace`
 
 process.on('unhandledRejection', (reason) => {
   console.error(`a rejection is unhandled; repeat with: ${command()}`, reason)

@@ -1,11 +1,11 @@
 /**
- * `npm run model`: checks the models in this folder with Spin. It needs the programs `spin` and `cc`.
+ * `npm run suite -- model`: checks the models in this folder with Spin. It needs the programs `spin` and `cc`.
  *
- *   npm run model                        every setting with all rules, and then without each rule
- *   npm run model -- HOLD second-owner   only these, with their counterexamples step by step
- *   npm run model -- --deep              the pair with longer logs, in some minutes
- *   npm run model -- --part 2/3          about a third of the searches
- *   npm run model -- --list              only names the searches
+ *   npm run suite -- model                        every setting with all rules, and then without each rule
+ *   npm run suite -- model HOLD second-owner   only these, with their counterexamples step by step
+ *   npm run suite -- model --deep              the pair with longer logs, in some minutes
+ *   npm run suite -- model --part 2/3          about a third of the searches
+ *   npm run suite -- model --list              only names the searches
  *
  * Exits with 1 if a model breaks an invariant, or if it keeps one although a rule is left out.
  */

@@ -1,4 +1,4 @@
-/** `npm run mutants -- --for` and `--editing`. */
+/** `npm run suite -- mutants --for` and `--editing`. */
 import { expect, test } from 'vitest'
 import { mutantsEditing, testsOf } from './by-source.ts'
 import { failing, swarm, type Mutant } from './mutant.ts'

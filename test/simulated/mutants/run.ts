@@ -1,13 +1,13 @@
 /**
- * `npm run mutants`: plants every bug of the catalogue, one at a time, and shows what finds it.
+ * `npm run suite -- mutants`: plants every bug of the catalogue, one at a time, and shows what finds it.
  *
- *   npm run mutants                      finds each, then measures with fresh seeds the median number until a kill
- *   npm run mutants -- --fixed           only finds each, as in CI
- *   npm run mutants -- M01 M07           only these
- *   npm run mutants -- --editing PATH…   only those that edit these files or folders
- *   npm run mutants -- --for PATH…       runs nothing, and prints the tests that kill those
- *   npm run mutants -- --part 2/3        about a third of them
- *   npm run mutants -- --write           also records the medians in medians.json
+ *   npm run suite -- mutants                      finds each, then measures with fresh seeds the median number until a kill
+ *   npm run suite -- mutants --fixed           only finds each, as in CI
+ *   npm run suite -- mutants M01 M07           only these
+ *   npm run suite -- mutants --editing PATH…   only those that edit these files or folders
+ *   npm run suite -- mutants --for PATH…       runs nothing, and prints the tests that kill those
+ *   npm run suite -- mutants --part 2/3        about a third of them
+ *   npm run suite -- mutants --write           also records the medians in medians.json
  *
  * Exits with 1 if a mutant is not found as one of its expected invariants, if it needs more than five
  * times as many seeds as in medians.json, if an edit does not fit the sources, or if the original

@@ -1,4 +1,4 @@
-/** A sample of `npm run sim:recipes -- --recipe queue`, for each commit. */
+/** A sample of `npm run suite -- sim:recipes --recipe queue`, for each commit. */
 import { expect, test } from 'vitest'
 import { runSeed, sessionKinds } from './run-seed.ts'
 import { recipe } from './workloads/queue.ts'

@@ -1,10 +1,10 @@
 /**
- * `npm run sim:recipes`: runs a recipe under random faults in virtual time, and checks its invariant.
+ * `npm run suite -- sim:recipes`: runs a recipe under random faults in virtual time, and checks its invariant.
  *
- *   npm run sim:recipes -- --recipe once --seeds 1000 --first 1   1,000 seeds from 1 on
- *   npm run sim:recipes -- --recipe once --first 42 --seeds 1 --trace   one seed, with all that happened
- *   npm run sim:recipes                                           every recipe, 100 seeds for each kind of session
- *   npm run sim:recipes -- --session port                         only one kind: see wire-sessions.ts
+ *   npm run suite -- sim:recipes --recipe once --seeds 1000 --first 1   1,000 seeds from 1 on
+ *   npm run suite -- sim:recipes --recipe once --first 42 --seeds 1 --trace   one seed, with all that happened
+ *   npm run suite -- sim:recipes                                           every recipe, 100 seeds for each kind of session
+ *   npm run suite -- sim:recipes --session port                         only one kind: see wire-sessions.ts
  *
  * Each recipe has a file in `workloads/`. Exits with 1 if a run fails, and prints the command that repeats
  * it.
@@ -43,7 +43,7 @@ let running = ''
 // A recipe that leaves a rejection unhandled would end its user's process.
 process.on('unhandledRejection', (reason) => {
   console.error(
-    `${running} left a rejection unhandled; repeat with: npm run sim:recipes -- ${running}`,
+    `${running} left a rejection unhandled; repeat with: npm run suite -- sim:recipes ${running}`,
   )
   console.error(reason)
   process.exit(1)
@@ -72,7 +72,7 @@ async function runSeeds(name: string, kind: SessionKind): Promise<void> {
     failureCount += 1
     if (!values.trace) console.log(trace.slice(-shownLines).join('\n'))
     console.log(`${name}: seed ${seed} failed: ${failure}`)
-    console.log(`repeat with: npm run sim:recipes -- ${running} --trace`)
+    console.log(`repeat with: npm run suite -- sim:recipes ${running} --trace`)
   }
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
   console.log(`${name}, ${kind}: ${count} seeds in ${seconds} s, ${failureCount} failed`)

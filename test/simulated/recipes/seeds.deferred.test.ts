@@ -3,10 +3,10 @@ import { loadRecipe, recipeNames } from './all-recipes.ts'
 import type { Recipe } from './recipe.ts'
 import { runSeed, sessionKinds } from './run-seed.ts'
 
-/** In one process; through a socket, with a lease; through ports, without one. `npm run sim:recipes` has all five kinds. */
+/** In one process; through a socket, with a lease; through ports, without one. `npm run suite -- sim:recipes` has all five kinds. */
 const usualKinds = ['embedded', 'socket', 'leaseless-port'] as const
 
-/** `npm run mutants` sets this. A planted bug must not depend on the first seeds, so a workload tries more for this long. */
+/** `npm run suite -- mutants` sets this. A planted bug must not depend on the first seeds, so a workload tries more for this long. */
 const searchMs = Number(process.env['CONCLAVE_SEARCH_MS'] ?? 0)
 const kinds = searchMs > 0 ? sessionKinds : usualKinds
 /** CI sets this for each commit. A recipe then gets one seed, and the recipes take turns with the kinds. */

@@ -1,5 +1,5 @@
 /**
- * Tests `npm run sim` on sources with a planted bug: it finds the bug, saves and shrinks the run,
+ * Tests `npm run suite -- sim` on sources with a planted bug: it finds the bug, saves and shrinks the run,
  * and finds the bug again with the saved tapes. On the original sources, the same tapes find
  * nothing.
  */
@@ -39,15 +39,15 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-describe('npm run sim', () => {
+describe('npm run suite -- sim', () => {
   test('a failing seed exits with 1, saves its tape, and is shrunk', () => {
     const { status, output } = sim('planted', '--seed', '1', '--seconds', '2', '--shrink')
 
     expect(status).toBe(1)
-    expect(output).toContain('seed 1 violates Z12: npm run sim -- --seed 1 --seconds 2')
-    expect(output).toContain('saved: npm run sim -- --tape sim-failures/1.json')
+    expect(output).toContain('seed 1 violates Z12: npm run suite -- sim --seed 1 --seconds 2')
+    expect(output).toContain('saved: npm run suite -- sim --tape sim-failures/1.json')
     expect(output).toContain(
-      'repeat with: npm run sim -- --tape sim-failures/1.shrunk.json --trace',
+      'repeat with: npm run suite -- sim --tape sim-failures/1.shrunk.json --trace',
     )
     const [whole, shrunk] = [tape, shrunkTape].map((path) => parseTape(readFileSync(path, 'utf8')))
     expect(shrunk?.story).toMatch(/^Z12: /)
@@ -59,7 +59,7 @@ describe('npm run sim', () => {
   test.each([tape, shrunkTape])('a tape fails with the bug, and passes without it', (path) => {
     const again = sim('planted', '--tape', path, '--trace')
     expect(again.status).toBe(1)
-    expect(again.output).toContain(`violates Z12: npm run sim -- --tape ${path}`)
+    expect(again.output).toContain(`violates Z12: npm run suite -- sim --tape ${path}`)
     expect(again.output).toMatch(/ > tick nowMs=/)
 
     const sound = sim('sound', '--tape', path)
@@ -73,7 +73,7 @@ describe('npm run sim', () => {
     expect(status).toBe(1)
     for (const seed of [1, 2, 3]) {
       expect(output).toContain(
-        `seed ${seed} violates Z12: npm run sim -- --seed ${seed} --seconds 1`,
+        `seed ${seed} violates Z12: npm run suite -- sim --seed ${seed} --seconds 1`,
       )
     }
     expect(existsSync(join(folder, 'sim-failures/3.json'))).toBe(true)

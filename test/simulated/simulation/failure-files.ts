@@ -21,7 +21,7 @@ const shrinkMs = 90_000
 
 /** Returns the command that repeats a tape. */
 export function replayTape(path: string): string {
-  return `npm run sim -- --tape ${path}`
+  return `npm run suite -- sim --tape ${path}`
 }
 
 /** Returns the name of the run's files, without an extension. */

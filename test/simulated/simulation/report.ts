@@ -1,5 +1,5 @@
 /**
- * Prints the output of `npm run sim`: progress, each failure with the command that repeats it, and
+ * Prints the output of `npm run suite -- sim`: progress, each failure with the command that repeats it, and
  * totals.
  */
 import { marks, type Failure, type Mark, type Outcome } from '../simulator/src/index.ts'

@@ -1,14 +1,14 @@
 /**
- * The program of `npm run sim`: runs seeds, in two processes or a single one in this, and prints the
+ * The program of `npm run suite -- sim`: runs seeds, in two processes or a single one in this, and prints the
  * results.
  *
- *   npm run sim -- --seeds 20000 --first 1    20,000 seeds from 1 on, 20 virtual seconds of faults each
- *   npm run sim -- --seeds 500 --seconds 60   with this many seconds of faults
- *   npm run sim -- --seeds 200 --twice        each seed twice; the traces must be equal
- *   npm run sim -- --seed 42 --trace          one seed, with every line of its trace
- *   npm run sim -- --seed 42 --shrink         the smallest run that fails in the same way
- *   npm run sim -- --tape FILE --trace        a run that was saved
- *   npm run sim -- --scenario returning-sessions --seeds 50 --seconds 40
+ *   npm run suite -- sim --seeds 20000 --first 1    20,000 seeds from 1 on, 20 virtual seconds of faults each
+ *   npm run suite -- sim --seeds 500 --seconds 60   with this many seconds of faults
+ *   npm run suite -- sim --seeds 200 --twice        each seed twice; the traces must be equal
+ *   npm run suite -- sim --seed 42 --trace          one seed, with every line of its trace
+ *   npm run suite -- sim --seed 42 --shrink         the smallest run that fails in the same way
+ *   npm run suite -- sim --tape FILE --trace        a run that was saved
+ *   npm run suite -- sim --scenario returning-sessions --seeds 50 --seconds 40
  *
  * A failed run saves its tape in sim-failures/. The first one of each invariant is also shrunk.
  *
@@ -82,7 +82,7 @@ function otherCourse({ seed, hash, simulatedUs }: Outcome, second: string): Fail
     detail: `the hash of the trace was ${hash}, but ${second} in the second run`,
     at: simulatedUs,
     lines: [],
-    replay: `npm run sim -- --seed ${seed} --seconds ${seconds} --twice`,
+    replay: `npm run suite -- sim --seed ${seed} --seconds ${seconds} --twice`,
     cause: null,
     chart: [],
     peers: [],

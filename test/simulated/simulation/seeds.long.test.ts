@@ -1,5 +1,5 @@
 /**
- * A few whole runs of the simulator with fixed seeds: `npm run sim` for some seconds instead of
+ * A few whole runs of the simulator with fixed seeds: `npm run suite -- sim` for some seconds instead of
  * hours. A failure is kept as a tape (tapes.long.test.ts) or a mutant, never as a seed.
  */
 import { pageCodec } from '@conclave/storage'

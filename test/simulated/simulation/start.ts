@@ -1,4 +1,4 @@
-/** `npm run sim`: bundles run.ts into one file, so that its processes start faster, and runs it. */
+/** `npm run suite -- sim`: bundles run.ts into one file, so that its processes start faster, and runs it. */
 import { asOneFile } from '../../support/processes/one-file.ts'
 import { answerHelp } from '../../support/usage.ts'
 

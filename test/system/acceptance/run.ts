@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- listed [--short] [--part N/M] [names]`: the faults that an ensemble of real processes must
+ * `npm run suite -- listed [--short] [--part N/M] [names]`: the faults that an ensemble of real processes must
  * survive.
  */
 import { blockedOwner } from './blocked-owner.ts'
@@ -68,7 +68,7 @@ const longOnly = [
   'stateful-set',
   'topic-flood',
 ]
-/** The same for those whose event a short run has anyway: in `npm run faults`, in the crash states, or in `upgrade`. */
+/** The same for those whose event a short run has anyway: in `npm run suite -- faults`, in the crash states, or in `upgrade`. */
 const repeating = [
   'damaged-log',
   'ensemble-kills',

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- stopping [--short] [names]`: stops the README's program, with the built package, as platforms do. It takes
+ * `npm run suite -- stopping [--short] [names]`: stops the README's program, with the built package, as platforms do. It takes
  * about ten minutes, and needs a build and the right to use `unshare`.
  *
  * - `moments`: as process 1 of a PID namespace it gets SIGTERM or SIGINT at fifty moments: from its first line, over the wait for a quorum,

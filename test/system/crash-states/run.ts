@@ -1,5 +1,5 @@
 /**
- * `npm run crash-states [-- --short [--turn N]]`: checks that the store opens after a power failure at
+ * `npm run suite -- crash-states [-- --short [--turn N]]`: checks that the store opens after a power failure at
  * any moment, with everything that it has acknowledged. `--short` checks a sample, and the next turn the
  * next one. See docs/internals/test-suites.md.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run faults -- [--part N/M] [--soak 15m] [--seed n] [--unprivileged] [--share] [scenarios]`: runs three
+ * `npm run suite -- faults [--part N/M] [--soak 15m] [--seed n] [--unprivileged] [--share] [scenarios]`: runs three
  * peers as processes on real disks and sockets, causes faults, and checks every history.
  */
 import { parseArgs } from 'node:util'

@@ -1,4 +1,4 @@
-/** docs/recipes/fencing.md shows the programs that `npm run test:fencing` runs. */
+/** docs/recipes/fencing.md shows the programs that `npm run suite -- fencing` runs. */
 import { expect, test } from 'vitest'
 import { readText } from '../../support/source-files.ts'
 

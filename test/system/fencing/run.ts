@@ -1,5 +1,5 @@
 /**
- * `npm run test:fencing`: the owner of a lock is stopped before it writes to PostgreSQL, for longer than its session
+ * `npm run suite -- fencing`: the owner of a lock is stopped before it writes to PostgreSQL, for longer than its session
  * lives. Another owner writes meanwhile. The database must refuse the late write. Needs Debian's `postgresql`.
  */
 import assert from 'node:assert/strict'

@@ -1,12 +1,12 @@
 /**
- * `npm run fuzz`: sends invalid frames to the ports of an ensemble, which must continue and serve a
+ * `npm run suite -- fuzz`: sends invalid frames to the ports of an ensemble, which must continue and serve a
  * good client.
  *
- *   npm run fuzz -- --frames 1000000        this many frames
- *   npm run fuzz -- --seconds 60            at most this long
- *   npm run fuzz -- --seed 42               other frames
- *   npm run fuzz -- --attack 4711           a single connection, as a failure names it
- *   npm run fuzz -- --scenarios             slow readers, idle clients, floods: scenarios.ts
+ *   npm run suite -- fuzz --frames 1000000        this many frames
+ *   npm run suite -- fuzz --seconds 60            at most this long
+ *   npm run suite -- fuzz --seed 42               other frames
+ *   npm run suite -- fuzz --attack 4711           a single connection, as a failure names it
+ *   npm run suite -- fuzz --scenarios             slow readers, idle clients, floods: scenarios.ts
  *
  * Exits with 1 if a peer fails, a client is neither answered nor disconnected, the good client waits
  * too long, or memory grows. See docs/internals/test-suites.md.
@@ -61,7 +61,7 @@ class Report {
     this.answers += answers
     this.#ends.set(end, (this.#ends.get(end) ?? 0) + 1)
     if (failure !== null) {
-      this.failures.push(`${failure}: npm run fuzz -- --seed ${seed} --attack ${number}`)
+      this.failures.push(`${failure}: npm run suite -- fuzz --seed ${seed} --attack ${number}`)
     }
     if (Math.floor(before / wordEvery) < Math.floor(this.frames / wordEvery)) {
       console.log(`${this.frames} frames, ${this.ends}`)

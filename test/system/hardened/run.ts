@@ -1,5 +1,5 @@
 /**
- * `npm run test:hardened`: recoveries, backups and restores in real containers that have a read-only root, no
+ * `npm run suite -- hardened`: recoveries, backups and restores in real containers that have a read-only root, no
  * capabilities and a user other than root. The only writable place is the data directory. Needs root and `runc`.
  */
 import assert from 'node:assert/strict'

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- memory [evicting] [refusing] [rewriting] [single] [--minutes 20]`: three replicas in real containers take
+ * `npm run suite -- memory [evicting] [refusing] [rewriting] [single] [--minutes 20]`: three replicas in real containers take
  * endless writes to maps, sessions and a topic, beside locks and jobs. Needs root and `runc`. The writes are paced, so
  * all programs can run at once. None may lose a replica, and no lock or job may fail for lack of room.
  *

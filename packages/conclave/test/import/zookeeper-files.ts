@@ -1,4 +1,4 @@
-/** Writes small files in the formats of Apache ZooKeeper. `npm run acceptance -- listed import` uses those of real servers. */
+/** Writes small files in the formats of Apache ZooKeeper. `npm run suite -- listed import` uses those of real servers. */
 import { adler32 } from '@conclave/zookeeper'
 
 function int(value: number): Buffer {

@@ -1,5 +1,5 @@
 /**
- * Changes single bytes in a closed store; `npm run crash-states` changes every one. The store must have
+ * Changes single bytes in a closed store; `npm run suite -- crash-states` changes every one. The store must have
  * exactly its old content, or report that it is corrupt.
  */
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
 /**
- * `npm run test:stored-data -- [--short] [VERSION…]`: checks that the stored data of every release opens whole.
+ * `npm run suite -- stored-data [--short] [VERSION…]`: checks that the stored data of every release opens whole.
  *
  * The real code of a release writes all samples that it knows into each storage that it has. Today's code then compares
  * the tree, and uses each sample. `--short` takes a choice of eleven, among them the tails that the last release

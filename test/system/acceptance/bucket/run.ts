@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- bucket [--short] [names]`: the option `backup` with three real replicas under writes, and a real
+ * `npm run suite -- bucket [--short] [names]`: the option `backup` with three real replicas under writes, and a real
  * object store or database: see server.ts.
  */
 import assert from 'node:assert/strict'

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- cache [--short] [--repeat N]`: two replicas on PostgreSQL read and write a direct map, and are killed, frozen
+ * `npm run suite -- cache [--short] [--repeat N]`: two replicas on PostgreSQL read and write a direct map, and are killed, frozen
  * and rolled out. Their writes and hits must be linearizable, so no hit has a value that a finished write had replaced. Needs PostgreSQL.
  * The short form has one rollout, and two faults that `SEED` chooses.
  */

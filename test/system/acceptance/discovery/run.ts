@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- discovery [--short] [--repeat N] [--lanes N] [--part N/M] [names]`: identical replicas, as real processes under load, find each other
+ * `npm run suite -- discovery [--short] [--repeat N] [--lanes N] [--part N/M] [names]`: identical replicas, as real processes under load, find each other
  * through a real DNS server. It needs Linux, which has all of 127.0.0.0/8, and dnsmasq. The programs without volumes
  * also need PostgreSQL and libfaketime, and their cuts need root.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- identity [names]`: which changes a service continues after, and which processes leave it untouched.
+ * `npm run suite -- identity [names]`: which changes a service continues after, and which processes leave it untouched.
  * Needs what `registry` needs. With `CLOUD=postgres` the storage is a database, and otherwise a bucket.
  */
 import { program } from '../registry/program.ts'

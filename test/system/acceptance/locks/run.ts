@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- locks [--short] [names]`: short and long locks of real processes, under faults and through a rollout. Needs a
+ * `npm run suite -- locks [--short] [names]`: short and long locks of real processes, under faults and through a rollout. Needs a
  * build, root, iproute2 and `CLOUD=postgres`.
  */
 import assert from 'node:assert/strict'

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- losses [--short] [names]`: services that lose all their replicas, with the fleet of ../registry. Outcomes are
+ * `npm run suite -- losses [--short] [names]`: services that lose all their replicas, with the fleet of ../registry. Outcomes are
  * judged, and times only printed. Needs a build, root, iproute2 and `CLOUD=postgres`. `kills` runs only by its name, because it
  * takes the whole machine, and also on `minio` and with `CLOUD=pgbouncer`.
  */

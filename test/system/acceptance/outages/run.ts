@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- outages [--short] [--lanes N] [names]`: a web service with default options suffers each trouble of the table in
+ * `npm run suite -- outages [--short] [--lanes N] [names]`: a web service with default options suffers each trouble of the table in
  * docs/production/outages.md, with one and with two replicas. A name such as `down-2` or `bucket-down-2` chooses one. The short form
  * allows for a busy machine. Needs root, nftables, PostgreSQL, PgBouncer and `minio`.
  */

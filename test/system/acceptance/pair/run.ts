@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- pair [--short] [--repeat N] [names]`: the long runs of two replicas on a bucket, with the fleet of
+ * `npm run suite -- pair [--short] [--repeat N] [names]`: the long runs of two replicas on a bucket, with the fleet of
  * ../registry. Outcomes are judged, and times only printed. `SEED` repeats the faults of `histories`. Needs a build, root,
  * iproute2 and `minio`. With `CLOUD=postgres` the shared storage is a database.
  */

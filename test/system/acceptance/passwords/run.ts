@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- passwords [--minutes 30] [--period 120] [--pause 500]`: two replicas on PostgreSQL, whose password expires
+ * `npm run suite -- passwords [--minutes 30] [--period 120] [--pause 500]`: two replicas on PostgreSQL, whose password expires
  * every `--period` seconds. After each change, the leader or the follower is killed, by turns, and replaced on an empty directory.
  * Each replica confirms invoice numbers, `--pause` ms apart. Only a call on the victim may fail, and no number may repeat.
  */

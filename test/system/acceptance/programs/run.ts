@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- programs [--short] [names]`: sends SIGTERM to each kind of program in kinds.ts, with Conclave and
+ * `npm run suite -- programs [--short] [names]`: sends SIGTERM to each kind of program in kinds.ts, with Conclave and
  * without it, during a request, a download and a job. With Conclave it must end in the same way, lose nothing more, and
  * take longer only by its job. The long form also runs on the oldest Node, and takes about ten minutes. The short form
  * allows more time, because it shares the machine. Needs the right to use `unshare`.

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- queue [--short] [names]`: a work queue with default options on PostgreSQL, under faults and at its
+ * `npm run suite -- queue [--short] [names]`: a work queue with default options on PostgreSQL, under faults and at its
  * limit. Needs a build, root, iproute2 and `runc`.
  */
 import { Fleet } from '../registry/fleet.ts'

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- reads [--short] [--repeat N] [names]`: replicas read and write a map with default options, with the fleet of
+ * `npm run suite -- reads [--short] [--repeat N] [names]`: replicas read and write a map with default options, with the fleet of
  * ../registry, and suffer one fault at a time. Their calls must be linearizable. `SEED` repeats the faults. Needs a build, root,
  * iproute2 and `minio`, or PostgreSQL with `CLOUD=postgres`. The short form takes a few of the faults, and no rollout.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- registry [--short] [names]`: replicas whose option `ensemble` is a bucket, each in a network namespace.
+ * `npm run suite -- registry [--short] [names]`: replicas whose option `ensemble` is a bucket, each in a network namespace.
  * Outcomes are judged, and times only printed. Needs a build, root, iproute2, nftables, curl, dnsmasq, `minio` and, for `alerts`, `promtool`.
  * With `CLOUD=postgres` or `CLOUD=pgbouncer` the place is a database, and the long form is the events of databases and the moves.
  */

@@ -1,4 +1,4 @@
-/** `npm run test:libraries`: the suites that Verrou and mqemitter ship, through examples/libraries on three peers. */
+/** `npm run suite -- libraries`: the suites that Verrou and mqemitter ship, through examples/libraries on three peers. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'

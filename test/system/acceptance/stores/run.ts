@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- stores [--short] [names]`: each store of `conclave/stores` with its framework on three processes over HTTP,
+ * `npm run suite -- stores [--short] [names]`: each store of `conclave/stores` with its framework on three processes over HTTP,
  * through a rollout and a lost quorum. `local-…` have sessions with `read: 'local'`.
  * `scan` takes from ten million addresses. `redis-…` compare the stores with those for Redis.
  */

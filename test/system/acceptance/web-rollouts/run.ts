@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- rollouts [--short] [names]`: replaces three replicas of each web service one by one, under requests that
+ * `npm run suite -- rollouts [--short] [names]`: replaces three replicas of each web service one by one, under requests that
  * take locks and write. No request may be cut, no write lost, and each replica must hand over in time. It takes about
  * ten minutes. `without-options` and `express-handler` take ten more each: see without-options.ts. The short form replaces only one replica of a
  * web service, and has two rollouts without options.

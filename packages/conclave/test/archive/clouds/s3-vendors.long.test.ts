@@ -1,4 +1,4 @@
-/** The habits of S3's vendors, on a scripted server on loopback. `npm run acceptance -- bucket` has the real servers. */
+/** The habits of S3's vendors, on a scripted server on loopback. `npm run suite -- bucket` has the real servers. */
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'

@@ -141,6 +141,6 @@ export function simulate(scenario: Scenario, options: SimulationOptions): Outcom
 
 /** Returns the command that runs the scenario again. */
 function replayOf({ name, seed, faultyUs }: Scenario): string {
-  const line = `npm run sim -- --seed ${seed} --seconds ${faultyUs / secondUs}`
+  const line = `npm run suite -- sim --seed ${seed} --seconds ${faultyUs / secondUs}`
   return name === 'swarm' ? line : `${line} --scenario ${name}`
 }

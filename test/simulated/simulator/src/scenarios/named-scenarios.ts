@@ -1,6 +1,6 @@
 /**
  * Targeted scenarios, for situations that random generation rarely produces. Each starts from a seed's fully random
- * scenario (`swarm`) and overrides some of its faults, workload or limits. Run one with `npm run sim -- --scenario
+ * scenario (`swarm`) and overrides some of its faults, workload or limits. Run one with `npm run suite -- sim --scenario
  * NAME`. Names such as Z18 are the invariants under test (docs/internals/PROTOCOL.md).
  */
 import { Random, millisecondUs, secondUs } from '@conclave/sim'

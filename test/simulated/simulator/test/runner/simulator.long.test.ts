@@ -63,7 +63,7 @@ describe('a run', () => {
 
     expect(failure).toMatchObject({
       invariant: 'V1',
-      replay: 'npm run sim -- --seed 2 --seconds 3',
+      replay: 'npm run suite -- sim --seed 2 --seconds 3',
     })
     expect(failure?.lines.at(-1)).toBe('3.000000 - ! heal')
   })
