@@ -234,6 +234,22 @@ describe('a handle from a helper, whose holder the async context does not show',
     expect(await ask('/holder')).toBe('SESSION_EXPIRED')
   })
 
+  test('lets a later request write in the listeners of its body', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const server = createServer((request, response) => {
+      request.resume().on('end', () => void write(app).then((result) => response.end(result)))
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => server.close().closeAllConnections())
+    await acquire(app)
+    await expire(group, app)
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    const answer = await fetch(url, { method: 'POST', body: 'an order' })
+
+    expect([await answer.text(), await write(app)]).toEqual(['written', 'SESSION_EXPIRED'])
+  })
+
   test('lets a later request over HTTP/2 write, on an earlier connection', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)

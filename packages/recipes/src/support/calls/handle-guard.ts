@@ -8,6 +8,7 @@
  * Exempt are the stores, `forceRelease`, Conclave's own writes, and the HTTP requests that were accepted after the loss.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { EventEmitter } from 'node:events'
 import { TransientSet } from '@conclave/core/internal'
 import type { LinkedSignal } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
@@ -93,5 +94,17 @@ export class HandleGuard<Binding> {
     return undefined
   }
 
-  readonly #onRequest = (): void => exemptUpTo.enter(lossCount)
+  readonly #onRequest = (message: unknown): void => {
+    if (this.#latestLoss() === undefined) return
+    const { request, stream } = message as Record<string, EventEmitter | undefined>
+    exemptUpTo.enter(lossCount)
+    const body = request ?? stream
+    if (body !== undefined) exemptListeners(body, lossCount)
+  }
+}
+
+/** Node emits the events of a request's body in the async context of its connection. */
+function exemptListeners(body: EventEmitter, upTo: number): void {
+  const emit = body.emit.bind(body)
+  body.emit = (...event) => exemptUpTo.begin(upTo, () => emit(...event))
 }
