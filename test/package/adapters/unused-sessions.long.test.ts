@@ -111,3 +111,44 @@ describe.each([
     expect(await unused()).toBe('ada')
   })
 })
+
+test.each<[string, SessionStoreOptions, string]>([
+  ['a new visitor', {}, '/none'],
+  ['a visitor with a session', { hashKeys: true }, '/form'],
+  ['a new visitor, with isLoggedIn', { isLoggedIn: ({ name }) => name === 'ada' }, '/none'],
+])('Fastify keeps a session between regenerate and the login of %s', async (_, options, first) => {
+  await using group = await ensemble({ peers: 1 })
+  await using app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const store = fastifySessionStore(app, 'sessions', { ...options, maxKeys: 5 })
+  await using server = fastify()
+  await server.register(fastifyCookie)
+  const cookie = { secure: false }
+  await server.register(fastifySession, { store, secret, cookie, saveUninitialized: false })
+  const crawl = async (): Promise<void> => {
+    for (let count = 0; count < 10; count += 1) await server.inject('/form')
+  }
+  server.get('/', (request) => (Reflect.get(request.session, 'name') as string | undefined) ?? '')
+  server.get('/form', (request) => (Object.assign(request.session, { csrf: 'a' }), ''))
+  server.get('/logout', (request) => request.session.regenerate().then(() => ''))
+  server.get('/login', async (request) => {
+    await request.session.regenerate()
+    await crawl()
+    Object.assign(request.session, { name: 'ada' })
+    return ''
+  })
+  const cookies: Record<string, string> = {}
+  const visit = async (url: string): Promise<string> => {
+    const response = await server.inject({ url, cookies })
+    for (const { name, value } of response.cookies) cookies[name] = value
+    return response.body
+  }
+  await crawl()
+  await visit(first)
+  await visit('/login')
+  expect(await visit('/')).toBe('ada')
+
+  // Such a session does not keep its room if no login follows.
+  for (let count = 0; count < 4; count += 1) await server.inject('/logout')
+  await group.advance(61_000)
+  expect((await server.inject('/form')).statusCode).toBe(200)
+})

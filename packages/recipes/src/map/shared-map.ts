@@ -343,10 +343,11 @@ export class SharedMap<T = unknown> {
   }
 
   /** @internal Makes this object's writes to a full map evict the values of the highest rank first, and those above 0 even without `evict`. */
-  expend(rankOf: (value: T) => number): void {
+  expend(rankOf: (value: T, ageMs: number) => number): void {
     this.#capacity = {
       ...this.#capacity,
-      expendability: ({ payload }) => rankOf(unpackValue(payload) as T),
+      expendability: ({ payload, writtenMs = 0 }) =>
+        rankOf(unpackValue(payload) as T, this.nowMs - writtenMs),
     }
   }
 

@@ -25,6 +25,7 @@ import {
   type Session,
 } from './session-format.ts'
 import { mapOptionsOf, optionKeys, type SessionStoreOptions } from './session-options.ts'
+import { awaitsLogin, markIfRegenerated } from './regenerated-sessions.ts'
 import { FirstSaves, isUnused, withoutMark } from './unused-sessions.ts'
 
 const dayMs = 86_400_000
@@ -131,7 +132,8 @@ export class Sessions {
       const advice = 'expected a function, such as (session) => session.user !== undefined'
       throw badOption('isLoggedIn', isLoggedIn, advice)
     }
-    this.#map.expend((text) => {
+    this.#map.expend((text, ageMs) => {
+      if (awaitsLogin(text, ageMs)) return 0
       try {
         if (!isLoggedIn(JSON.parse(text) as Session)) return 2
         return this.firstSaves !== undefined && isUnused(text) ? 1 : 0
@@ -191,7 +193,7 @@ export class Sessions {
       const message = `${this.#name} got a digest as the id of a session: only destroy accepts that`
       throw new CoordinationError('BAD_ARGUMENT', message)
     }
-    const stored = storedText(text, key, id)
+    const stored = markIfRegenerated(session, storedText(text, key, id))
     const next = { value: this.firstSaves?.textOf(session, stored) ?? stored, ttlMs }
     const [expiresMs] = await Promise.all([
       this.#map.revise(key, (_, nowMs) => ({ next, result: nowMs + ttlMs }), {
@@ -231,7 +233,7 @@ export class Sessions {
     const { isDone } = await this.#revise(id, ({ key, text, leftMs }) => {
       const stored = generationOf(parseSession(text, id), id)
       return leftMs > 0 && stored === generation
-        ? { value: storedText(next, key, id), ttlMs }
+        ? { value: markIfRegenerated(session, storedText(next, key, id)), ttlMs }
         : 'refuse'
     })
     return isDone
