@@ -7,7 +7,7 @@
 const maxShownObjects = 20
 const maxContentLength = 1_000
 
-function tagOf(value: unknown): string {
+export function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value)
 }
 

@@ -2,7 +2,7 @@
  * Formats caller-supplied values for error messages, with secrets redacted. Messages end up in logs, and a misplaced
  * argument can contain a secret: the options of `open()` passed to `join()`, or a URL with a password.
  */
-import { isBytes } from './realms.ts'
+import { isBytes, tagOf } from './realms.ts'
 
 const maxShownLength = 80
 const maxDepth = 3
@@ -31,6 +31,9 @@ function textOf(value: unknown, depth: number, isInObject: boolean): string {
     const items = value.slice(0, maxShownLength) as readonly unknown[]
     return `[${items.map((item) => textOf(item, depth + 1, isInObject)).join()}]`
   }
+  // Such an object has no fields to show.
+  const className = tagOf(value).slice('[object '.length, -1)
+  if (className.startsWith('Temporal.')) return `a ${className}`
   const fields = Object.keys(value)
     .slice(0, maxShownLength)
     .map((key) => {

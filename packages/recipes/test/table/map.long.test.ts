@@ -229,6 +229,10 @@ test('bad input is refused at the call, and harms no other call', async () => {
     [map.set('k', circle), 'circular'],
     [map.set('k', new Uint8Array(600_000)), 'the limit is 524288'],
     [map.set('k', 1, { ttlMs: 0 }), 'option ttlMs is 0'],
+    [
+      map.set('k', 1, { ttlMs: Temporal.Duration.from('PT1H') as never }),
+      'is a Temporal.Duration:',
+    ],
     [map.set('k', 1, { ttl: 5 } as never), 'known are ttlMs'],
     [map.get('k', { read: 'fresh' as never }), 'option read'],
     [map.update('k', () => Promise.resolve(1)), 'make it synchronous'],
