@@ -18,6 +18,8 @@ import { RunningClear } from './running-clear.ts'
 const optionKeys = ['direct', 'ttlMs', 'maxKeys', 'maxBytes', 'evict', 'read', 'timeoutMs']
 /** The error codes with which a healthy ensemble rejects a value. */
 const refusals: readonly unknown[] = ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED', 'BAD_ARGUMENT', 'BUSY']
+/** The codes after which a deletion is repeated. One that a lost owner has asked for must stay refused. */
+const delays: readonly unknown[] = ['TIMEOUT', 'BUSY']
 
 /** Options of `KeyvConclave`, beside those of `app.map`. */
 export interface KeyvOptions extends MapOptions {
@@ -161,26 +163,26 @@ export class KeyvConclave {
 
   /** Removes a key. Returns false if it was absent. If it times out, the deletion follows once writes work again. */
   async delete(key: string): Promise<boolean> {
-    const [map, name] = [this.#map, this.#mapName]
+    const [map, name, earlier] = [this.#map, this.#mapName, this.#pending.lastOf(key)]
     try {
       return await this.#write(key, undefined, () => map.delete(key, this.#call))
     } catch (error) {
-      const isDue = this.#options.direct !== true && codeOf(error) !== 'BAD_ARGUMENT'
-      if (isDue) void this.#deleteLater(name, map, key)
+      const isDue = this.#options.direct !== true && delays.includes(codeOf(error))
+      if (isDue) void this.#deleteLater(name, map as SharedMap, key, earlier)
       throw error
     }
   }
 
-  /** Repeats a failed deletion, unless a later `set` of the key replaces the old value. */
-  async #deleteLater(name: string, map: SharedMap | DirectMap, key: string): Promise<void> {
-    for (let later; (later = this.#pending.lastOf(key)) !== undefined;) {
-      const [{ status }] = await Promise.allSettled([later])
-      if (status === 'fulfilled') return
+  /** Repeats a failed deletion, unless a later `set` replaces the old value. `earlier` is a `set` that began before it. */
+  async #deleteLater(name: string, map: SharedMap, key: string, earlier: unknown): Promise<void> {
+    for (let set; (set = this.#pending.lastOf(key)) !== undefined;) {
+      const [{ status }] = await Promise.allSettled([set])
+      if (status === 'fulfilled' && set !== earlier) return
     }
     // Unlike a direct map, this one may have data that must not be lost.
     const clear = (): Promise<void> =>
       Promise.reject(new CoordinationError('LIMIT_EXCEEDED', 'too many deletions wait already'))
-    this.#invalidations.add(name, { delete: map.delete.bind(map), clear }, key)
+    this.#invalidations.add(name, { delete: map.deleteAsOfNow.bind(map), clear }, key)
   }
 
   /** Removes several keys. Returns false if one of them was absent. Keyv 6 gets one answer for each key. */
