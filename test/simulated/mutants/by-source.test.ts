@@ -1,23 +1,19 @@
-/** `npm run suite -- mutants --for` and `--editing`. */
+/** `npm run suite -- mutants --editing`. */
 import { expect, test } from 'vitest'
-import { mutantsEditing, testsOf } from './by-source.ts'
-import { failing, swarm, type Mutant } from './mutant.ts'
+import { mutantsEditing } from './by-source.ts'
+import { swarm, type Mutant } from './mutant.ts'
 import { root } from './plant.ts'
 
 const formation = 'packages/core/src/formation'
 const claim = `${formation}/archive/ownership/claim.ts`
 const link = `${formation}/archive-link.ts`
 
-function mutant(id: string, files: readonly string[], found: Mutant['found']): Mutant {
+function mutant(id: string, files: readonly string[]): Mutant {
   const edits = files.map((file) => ({ file, from: 'true', to: 'false' }))
-  return { id, bug: '', origin: '', expects: [], edits, found }
+  return { id, bug: '', expects: [], edits, found: swarm() }
 }
 
-const mutants = [
-  mutant('X1', [link], swarm()),
-  mutant('X2', [claim], failing('rules', 'one')),
-  mutant('X3', [link, claim], failing('rules', 'another')),
-]
+const mutants = [mutant('X1', [link]), mutant('X2', [claim]), mutant('X3', [link, claim])]
 
 test.each([
   ['a file', [claim], ['X2', 'X3']],
@@ -32,8 +28,4 @@ test.each([
 
 test('a path that does not exist is refused', () => {
   expect(() => mutantsEditing(mutants, [claim, 'clam.ts'])).toThrow('no file or folder clam.ts')
-})
-
-test('each test is listed once with its mutants, the one with the most first', () => {
-  expect(testsOf(mutants)).toEqual(['rules  (X2 X3)', "the simulator's scenario swarm  (X1)"])
 })

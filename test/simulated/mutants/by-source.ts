@@ -1,4 +1,4 @@
-/** Finds the mutants of source files, and the tests that kill them. run.ts has the command line. */
+/** Finds the mutants of source files. run.ts has the command line. */
 import { existsSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
 import type { Mutant } from './mutant.ts'
@@ -15,16 +15,4 @@ export function mutantsEditing(mutants: readonly Mutant[], paths: readonly strin
   const isWanted = (file: string): boolean =>
     prefixes.some((prefix) => (join(root, file) + sep).startsWith(prefix))
   return mutants.filter(({ edits }) => edits.some(({ file }) => isWanted(file)))
-}
-
-/** Returns a line for each test file or scenario that kills some of these mutants, with their ids. The most kills come first. */
-export function testsOf(mutants: readonly Mutant[]): string[] {
-  const idsByTest = new Map<string, string[]>()
-  for (const { id, found } of mutants) {
-    const test = found.type === 'tests' ? found.file : `the simulator's scenario ${found.scenario}`
-    idsByTest.set(test, [...(idsByTest.get(test) ?? []), id])
-  }
-  return [...idsByTest]
-    .sort(([, a], [, b]) => b.length - a.length)
-    .map(([test, ids]) => `${test}  (${ids.join(' ')})`)
 }

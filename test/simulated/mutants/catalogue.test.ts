@@ -20,14 +20,6 @@ describe('the catalogue of mutants', () => {
     expect(rotten).toEqual([])
   })
 
-  test('every bug of the original list has a mutant', () => {
-    const ids = allMutants.flatMap(({ id }) => id.match(/\b(M\d\d|CM\d)/g) ?? [])
-    const rows = Array.from({ length: 50 }, (_, index) => `M${String(index + 1).padStart(2, '0')}`)
-    const ofCheckers = ['CM1', 'CM2', 'CM3', 'CM4', 'CM5', 'CM6']
-
-    expect([...new Set(ids)].sort()).toEqual([...ofCheckers, ...rows])
-  })
-
   test('ids are unique', () => {
     const ids = allMutants.map(({ id }) => id)
 

@@ -27,8 +27,6 @@ export interface InTests {
   readonly file: string
   /** A part of the test's full name. */
   readonly test: string
-  /** A part of the error, if no other failure counts. */
-  readonly error?: string
 }
 
 export interface Mutant {
@@ -40,7 +38,7 @@ export interface Mutant {
   /** The planted bug. */
   readonly bug: string
   /** The project or issue in which the bug was seen. */
-  readonly origin: string
+  readonly origin?: string
   /**
    * The invariants whose violation counts as a kill. Other findings are reported, but do not count. Empty for recipes,
    * whose rules have no ids.

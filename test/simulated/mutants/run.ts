@@ -1,11 +1,10 @@
 /**
  * `npm run suite -- mutants`: plants every bug of the catalogue, one at a time, and shows what finds it.
  *
- *   npm run suite -- mutants                      finds each, then measures with fresh seeds the median number until a kill
+ *   npm run suite -- mutants                   finds each, then measures with fresh seeds the median number until a kill
  *   npm run suite -- mutants --fixed           only finds each, as in CI
  *   npm run suite -- mutants M01 M07           only these
  *   npm run suite -- mutants --editing PATH…   only those that edit these files or folders
- *   npm run suite -- mutants --for PATH…       runs nothing, and prints the tests that kill those
  *   npm run suite -- mutants --part 2/3        about a third of them
  *   npm run suite -- mutants --write           also records the medians in medians.json
  *
@@ -14,12 +13,12 @@
  * sources break an invariant in the same scenarios.
  */
 import { createHash } from 'node:crypto'
-import { mkdirSync, rmSync, writeSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { partOf } from '../../support/part.ts'
 import { answerHelp } from '../../support/usage.ts'
 import { allMutants } from './all-mutants.ts'
-import { mutantsEditing, testsOf } from './by-source.ts'
+import { mutantsEditing } from './by-source.ts'
 import { readMedians, writeMedians } from './medians.ts'
 import type { Mutant } from './mutant.ts'
 import { root } from './plant.ts'
@@ -33,9 +32,8 @@ const { values, positionals } = parseArgs({
   options: {
     fixed: { type: 'boolean', default: false },
     write: { type: 'boolean', default: false },
-    /** With either of these, the arguments are paths instead of ids. */
+    /** The arguments are paths instead of ids. */
     editing: { type: 'boolean', default: false },
-    for: { type: 'boolean', default: false },
     part: { type: 'string', default: '1/1' },
     /**
      * Fresh seeds: the first one, the maximum number, the number of kills that is enough, and the
@@ -55,7 +53,6 @@ function controls(): Mutant[] {
   return [...new Set(names)].map((scenario) => ({
     id: `none-${scenario}`,
     bug: `nothing, in ${scenario}`,
-    origin: '',
     expects: [],
     edits: [],
     found: { type: 'simulation', scenario, seconds: 15 },
@@ -116,11 +113,7 @@ const options: TrialOptions = {
   directory,
   fresh: values.fixed ? null : { first, seeds, kills, ms: seconds * 1_000 },
 }
-const wanted = values.for || values.editing ? byPaths(positionals) : byIds(positionals)
-if (values.for) {
-  writeSync(1, `${testsOf(wanted).join('\n')}\n`)
-  process.exit(0)
-}
+const wanted = values.editing ? byPaths(positionals) : byIds(positionals)
 const part = partOf(values.part)
 const trials: Trial[] = []
 const faults: string[] = []

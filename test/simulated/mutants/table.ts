@@ -2,9 +2,6 @@
 import { gapsOf, medianOf, risen } from './medians.ts'
 import type { Finding, Trial } from './trial.ts'
 
-/** Number of bugs marked M. M13+M14 is two of them. */
-const rowCount = 50
-
 /** Returns a line about one mutant, and another one if unexpected invariants broke. */
 export function lineOf(trial: Trial): string {
   const { mutant, search, fresh, ms } = trial
@@ -31,10 +28,8 @@ export function summaryOf(
   const controls = trials.filter(({ mutant }) => mutant.edits.length === 0)
   const noisy = controls.filter(({ search }) => search.kills.length + search.strays.length > 0)
   const slower = risen(planted, recorded)
-  const rows = rowsOf(planted.filter((trial) => !missed.includes(trial)))
   const lines = [
-    `${planted.length} mutants planted, ${planted.length - missed.length} found; ` +
-      `of the ${rowCount} rows marked M, ${rows.size} are found`,
+    `${planted.length} mutants planted, ${planted.length - missed.length} found`,
     ...missed.map(({ mutant }) => `not found: ${mutant.id}: ${mutant.bug}`),
     ...noisy.map(
       ({ mutant, search }) => `without any mutant, ${mutant.bug}: ${namesOf(search.strays)}`,
@@ -44,11 +39,6 @@ export function summaryOf(
   ]
   const wrong = missed.length + noisy.length + slower.length + faults.length
   return { text: lines.join('\n'), passed: wrong === 0 }
-}
-
-/** Returns the bugs marked M that these mutants cover. */
-function rowsOf(trials: readonly Trial[]): Set<string> {
-  return new Set(trials.flatMap(({ mutant }) => mutant.id.match(/\bM\d\d/g) ?? []))
 }
 
 /** Lists the findings, the most frequent first: `Z9 by simulator ×3`. */

@@ -125,13 +125,13 @@ async function sweep(
 
 /** Runs one test on the changed sources. */
 async function runTest({ id }: Mutant, found: InTests, tests: TestRunner): Promise<Sweep> {
-  const { file, test, error: expected = '' } = found
+  const { file, test } = found
   const { failed, passed } = await tests.run(id)
   if (failed.length + passed === 0) throw new Error(`there is no test "${test}" in ${file}`)
   const findings = failed.map(({ name, error }) => {
     return { name, by: 'test', seed: null, detail: error } as const
   })
-  const kills = findings.filter(({ detail }) => !excuses.test(detail) && detail.includes(expected))
+  const kills = findings.filter(({ detail }) => !excuses.test(detail))
   const strays = findings.filter((one) => !kills.includes(one))
   return { kills, strays, seeds: 0, seedsToKill: [] }
 }

@@ -8,7 +8,6 @@ export const checkerMutants: readonly Mutant[] = [
   {
     id: 'CM1',
     bug: 'C2 is not checked',
-    origin: '',
     expects: ['C2'],
     edits: [
       {
@@ -25,7 +24,6 @@ export const checkerMutants: readonly Mutant[] = [
   {
     id: 'CM1b',
     bug: 'C2 is not checked when a history is replayed',
-    origin: '',
     expects: ['C2'],
     edits: [
       {
@@ -39,7 +37,6 @@ export const checkerMutants: readonly Mutant[] = [
   {
     id: 'CM2',
     bug: 'a call without an answer is taken for one without an effect',
-    origin: '',
     expects: ['C11'],
     edits: [
       {
@@ -53,7 +50,6 @@ export const checkerMutants: readonly Mutant[] = [
   {
     id: 'CM3',
     bug: 'the znodes of one transaction are checked separately',
-    origin: '',
     expects: ['C11'],
     edits: [
       {
@@ -67,7 +63,6 @@ export const checkerMutants: readonly Mutant[] = [
   {
     id: 'CM4',
     bug: 'an event may come directly after the answer that it must precede',
-    origin: '',
     expects: ['W4'],
     edits: [
       {
@@ -84,7 +79,6 @@ export const checkerMutants: readonly Mutant[] = [
   {
     id: 'CM4b',
     bug: 'the same, when a history is replayed',
-    origin: '',
     expects: ['W4'],
     edits: [
       {
@@ -101,7 +95,6 @@ export const checkerMutants: readonly Mutant[] = [
   {
     id: 'CM5',
     bug: 'the model of the tree uses code of the core',
-    origin: '',
     expects: ['D5'],
     // The test reads the sources as text, so this edit changes what it reads.
     edits: [
@@ -119,7 +112,6 @@ export const checkerMutants: readonly Mutant[] = [
   {
     id: 'CM6',
     bug: 'a search that reached its limit counts as a pass',
-    origin: '',
     expects: ['C11'],
     edits: [
       {

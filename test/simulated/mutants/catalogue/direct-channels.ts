@@ -10,7 +10,7 @@ function mutant(
   const edits = [{ file: `packages/net/src/relay/${file}`, from, to }]
   const test = `${finding} is no finding of the seeds of direct channels`
   const found = failing('test/simulated/channels/seeds', test)
-  return { id, bug, origin: '', expects: [], edits, found }
+  return { id, bug, expects: [], edits, found }
 }
 
 const isOld = 'sequence <= (sequences.get(publisher) ?? 0)'

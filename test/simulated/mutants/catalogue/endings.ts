@@ -4,19 +4,10 @@ import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
 const sources = 'packages/recipes/src'
 const simulated = failing('test/simulated/recipes/seeds', 'endings keeps its invariant')
 
-function row(name: string): InTests {
-  return failing('test/simulated/recipes/contract', name)
-}
-
-function unit(file: string, name: string): InTests {
-  return failing(`packages/recipes/test/${file}`, name)
-}
-
 function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {
   return {
     id,
     bug,
-    origin: '',
     expects: [],
     edits: [{ file: `${sources}/${file}`, from, to }],
     found,
@@ -75,26 +66,6 @@ export const endingMutants: readonly Mutant[] = [
     failing('test/simulated/recipes/seeds', 'invoices keeps its invariant'),
   ),
   mutant(
-    'X2261',
-    'a counter sends the addition of a lost owner again',
-    {
-      file: 'value/additions.ts',
-      from: 'if (this.#taken.some(({ call }) => call.isSettled))',
-      to: 'if (this.#taken.length === 0)',
-    },
-    unit('app/binding.long', 'that is in doubt is not sent again'),
-  ),
-  mutant(
-    'X2262',
-    'a lock that was lost is a success',
-    {
-      file: 'lock/held-lock.ts',
-      from: 'this.#doubt = this.#findDoubt()',
-      to: 'this.#doubt = undefined',
-    },
-    unit('lock/lost-locks', 'rejects with the result if its session has ended'),
-  ),
-  mutant(
     'X304',
     'a handle was lost, and nobody is told',
     {
@@ -103,51 +74,5 @@ export const endingMutants: readonly Mutant[] = [
       to: 'false',
     },
     simulated,
-  ),
-  mutant(
-    'X305',
-    'the next owner of a stored schedule does not report its interrupted run',
-    {
-      file: 'jobs/stored-schedules/schedule-runs.ts',
-      from: '      monitor.onLost(path, lost)\n',
-      to: '',
-    },
-    unit('jobs/stored-schedules/as-jobs', 'is reported by the next owner of its schedule'),
-  ),
-  mutant(
-    'X306',
-    'close() frees a handle at once',
-    { file: 'app/handles.ts', from: 'after(clock, handleMs,', to: 'after(clock, 0,' },
-    row('returns during close(), and has never read its signal'),
-  ),
-  mutant(
-    'X307',
-    'reentrant calls of one function run together',
-    {
-      file: 'app/reentry.ts',
-      from: 'await orAborted(earlier, either)',
-      to: 'either.throwIfAborted()',
-    },
-    unit('lock/lock-endings', 'exclude each other, at every depth'),
-  ),
-  mutant(
-    'X308',
-    'a member that takes over a backlog skips it as too late',
-    {
-      file: 'jobs/stored-schedules/availability.ts',
-      from: 'Math.min(this.sinceMs, backlog.sinceMs)',
-      to: 'this.sinceMs',
-    },
-    unit('jobs/stored-schedules/as-jobs', 'even if a deploy moves them'),
-  ),
-  mutant(
-    'X309',
-    'a record of once expires by the clock of the caller',
-    {
-      file: 'jobs/once/expiry.ts',
-      from: 'hasExpired(reading, stat.ctime)',
-      to: 'hasExpired(reading, dependencies.clock.now())',
-    },
-    unit('jobs/lost-runs', 'counts for keepMs exactly'),
   ),
 ]

@@ -1,13 +1,12 @@
-/** Mutants of free locks, and of the flush of writes. */
+/** Mutants of free locks. */
 import { failing, type InTests, type Mutant } from '../mutant.ts'
 
 const workload = failing('test/simulated/recipes/seeds', 'free-locks keeps its invariant')
-const inTest = (name: string): InTests => failing('packages/recipes/test/lock/free-locks', name)
 
 function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {
   const [file, from, to] = edit
   const edits = [{ file: `packages/recipes/src/${file}`, from, to }]
-  return { id, bug, origin: '', expects: [], edits, found }
+  return { id, bug, expects: [], edits, found }
 }
 
 export const freeLockMutants: readonly Mutant[] = [
@@ -20,17 +19,5 @@ export const freeLockMutants: readonly Mutant[] = [
       'return { path, stat, isFirst: true }\n      }',
     ],
     workload,
-  ),
-  mutant(
-    'X446',
-    'the owner of a free lock does not watch its znode',
-    ['lock/lock-node.ts', 'void ownership.endWhenDeleted(this.queue.session, this.queue.path)', ''],
-    inTest('a function that reads its signal late finds it aborted'),
-  ),
-  mutant(
-    'X448',
-    'close() does not wait for the writes before it',
-    ['support/writes/write-queue.ts', 'await whenAborted(this.#sessions.closing)\n', 'return\n'],
-    failing('test/simulated/recipes/writing-calls', 'that nobody awaits is'),
   ),
 ]

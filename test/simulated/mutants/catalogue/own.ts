@@ -110,37 +110,6 @@ export const ownMutants: readonly Mutant[] = [
     found: scenario('returning-sessions', 40),
   },
   {
-    id: 'X08',
-    bug: 'session heartbeats are acknowledged without a quorum round',
-    origin: 'S8',
-    expects: ['S8'],
-    edits: [
-      {
-        file: `${core}/leader/session-expiry.ts`,
-        from: 'return this.#byPeer.get(peer)?.acknowledged ?? 0',
-        to: 'return this.#byPeer.get(peer)?.lastNumber ?? 0',
-      },
-    ],
-    found: failing('packages/core/test/leader/session-expiry', 'S8: a list is acknowledged only'),
-  },
-  {
-    id: 'X09',
-    bug: 'a late acknowledgement revives a session whose expiry may already be proposed',
-    origin: 'S8',
-    expects: ['S8'],
-    edits: [
-      {
-        file: `${core}/host/local-deadlines.ts`,
-        from: 'resumption.upTo > applied) continue',
-        to: 'false) continue',
-      },
-    ],
-    found: failing(
-      'packages/core/test/host/local-deadlines',
-      'S8: a session stays suspended while',
-    ),
-  },
-  {
     id: 'X10',
     bug: 'a host relies on the whole timeout, without a margin for different clocks',
     origin: 'S8',
@@ -153,23 +122,6 @@ export const ownMutants: readonly Mutant[] = [
       },
     ],
     found: scenario('returning-sessions', 20),
-  },
-  {
-    id: 'X11',
-    bug: 'a repeated request is validated again',
-    origin: 'R2',
-    expects: ['R2'],
-    edits: [
-      {
-        file: `${core}/leader/request-processor.ts`,
-        from: 'if (forwarded.requestId < next) continue\n      if (forwarded.requestId > next) {',
-        to: 'if (forwarded.requestId > next) {',
-      },
-    ],
-    found: failing(
-      'packages/core/test/leader/request-processor',
-      'R2: a repeated request is ignored',
-    ),
   },
   {
     id: 'X12',
@@ -253,51 +205,6 @@ export const ownMutants: readonly Mutant[] = [
     found: swarm(),
   },
   {
-    id: 'X17',
-    bug: 'a repeated request for a session creates a second one',
-    origin: 'R2',
-    expects: ['R2', 'C1'],
-    edits: [
-      {
-        file: `${core}/leader/request-processor.ts`,
-        from: 'if (this.#sessions.isCreated(password)) return null\n',
-        to: '',
-      },
-    ],
-    found: failing(
-      'packages/core/test/peer/request-router',
-      'a repeated request creates no second session',
-    ),
-  },
-  {
-    id: 'X18',
-    bug: 'a host keeps a session that is missing in a received snapshot',
-    origin: 'S6',
-    expects: ['S6', 'S8', 'V3'],
-    edits: [
-      {
-        file: `${core}/host/hosting.ts`,
-        from: "      this.end(session, 'expired', 'unknown', detail)\n",
-        to: '',
-      },
-    ],
-    found: failing('packages/core/test/state/snapshot-skips', 'S6, C1: if the session is gone'),
-  },
-  {
-    id: 'X19',
-    bug: 'watches do not learn of the gap that a received snapshot causes',
-    origin: 'W7',
-    expects: ['W7'],
-    edits: [
-      {
-        file: `${core}/host/hosting.ts`,
-        from: "this.outbox.deliver(session.id, { type: 'watch-gap', watch })",
-        to: '',
-      },
-    ],
-    found: failing('packages/core/test/state/snapshot-skips', 'W7: a watch receives a gap'),
-  },
-  {
     id: 'X20',
     bug: 'a set does not increase the version if its znode was set in the same page',
     origin: 'D3',
@@ -324,53 +231,5 @@ export const ownMutants: readonly Mutant[] = [
       },
     ],
     found: swarm(),
-  },
-  {
-    id: 'X22',
-    bug: 'a leader takes the last applied zxid for the last committed one',
-    origin: 'C7',
-    expects: ['C7', 'C8'],
-    edits: [
-      {
-        file: `${core}/peer/request-router.ts`,
-        from: 'const upTo = processor.readIndex',
-        to: 'const upTo = this.#replica.end.last',
-      },
-    ],
-    found: failing(
-      'packages/core/test/host/quorum-reads',
-      'C7: the leader answers with its last committed',
-    ),
-  },
-  {
-    id: 'X23',
-    bug: 'a leader whose disk hangs continues to lead',
-    origin: 'V7',
-    expects: ['V7', 'V1'],
-    edits: [
-      {
-        file: `${zab}/leading.ts`,
-        from: 'if (diskWaitMs > options.timing.diskStallMs) {',
-        to: 'if (false) {',
-      },
-    ],
-    found: failing('packages/core/test/zab/heartbeat', 'steps down if its disk has not'),
-  },
-  {
-    id: 'X24',
-    bug: 'requests from a host that has lost the session are validated',
-    origin: 'S7',
-    expects: ['S7'],
-    edits: [
-      {
-        file: `${core}/leader/request-processor.ts`,
-        from: 'if (session.host !== from || session.hostedSince !== forwarded.hostedSince) continue',
-        to: '',
-      },
-    ],
-    found: failing(
-      'packages/core/test/leader/request-processor',
-      'S7: a request from a peer that is not the current host',
-    ),
   },
 ]

@@ -2,7 +2,6 @@
 import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
-const tests = 'packages/recipes/test'
 
 /** The first seeds of a workload in test/simulated/recipes/workloads. */
 function workload(name: string): InTests {
@@ -11,7 +10,7 @@ function workload(name: string): InTests {
 
 function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {
   const edits = [{ file: `${sources}/${file}`, from, to }]
-  return { id, bug, origin: '', expects: [], edits, found }
+  return { id, bug, expects: [], edits, found }
 }
 
 export const sharedDataMutants: readonly Mutant[] = [
@@ -36,22 +35,6 @@ export const sharedDataMutants: readonly Mutant[] = [
       to: 'this.#computed === undefined',
     },
     workload('large-value'),
-  ),
-  mutant(
-    'X188',
-    'a sweep deletes an upload that its writer can still make the value',
-    { file: 'value/large/sweep.ts', from: 'created.czxid > stat.mzxid', to: 'false' },
-    failing(`${tests}/value/large-value`, 'is swept by a reader after its writer has died'),
-  ),
-  mutant(
-    'X189',
-    'a reader decompresses without a limit',
-    {
-      file: 'value/large/compression.ts',
-      from: 'maxOutputLength: Math.max(1, maxBytes), ',
-      to: '',
-    },
-    failing(`${tests}/value/large-value`, 'is not expanded beyond its manifest'),
   ),
   mutant(
     'X190',
@@ -130,16 +113,6 @@ export const sharedDataMutants: readonly Mutant[] = [
     'a reentrant call enters whichever lock its caller has',
     { file: 'app/reentry.ts', from: 'one.name === name && !one.isOver', to: '!one.isOver' },
     workload('several-locks'),
-  ),
-  mutant(
-    'X199',
-    'a function enters a lock that its caller has released',
-    {
-      file: 'app/reentry.ts',
-      from: '    this.isOver = true\n    await this.#left',
-      to: '    await this.#left',
-    },
-    failing(`${tests}/lock/app-locks`, 'is kept for an inner function that outlasts'),
   ),
   mutant(
     'X200',

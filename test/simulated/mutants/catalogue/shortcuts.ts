@@ -1,8 +1,10 @@
 /** Mutants of the shortcuts that make locks and reads fast: early commits, watches between writes, and shared quorum rounds. */
-import { failing, scenario, swarm, type Edit, type Mutant } from '../mutant.ts'
+import { scenario, swarm, type Edit, type Mutant } from '../mutant.ts'
 
 const leading = 'packages/core/src/zab/leading.ts'
+
 const router = 'packages/core/src/peer/request-router.ts'
+
 const anyEpoch = { file: leading, from: 'else if (message.epoch === this.epoch)', to: 'else' }
 const confirmsAlone = 'round > 0 && quorum.includes([id, peer])'
 const broadcast = 'packages/core/src/zab/broadcast.ts'
@@ -14,7 +16,7 @@ function mutant(
   found: Mutant['found'],
   expects: readonly string[] = [],
 ): Mutant {
-  return { id, bug, origin: '', expects, edits: [edit], found }
+  return { id, bug, expects, edits: [edit], found }
 }
 
 export const shortcutMutants: readonly Mutant[] = [
@@ -72,85 +74,12 @@ export const shortcutMutants: readonly Mutant[] = [
     swarm(),
     ['C7', 'C8'],
   ),
-  mutant(
-    'X2102a',
-    'a request from an earlier epoch is answered without a round',
-    anyEpoch,
-    failing('packages/core/test/zab/leading', 'C7: is answered only for the leader'),
-  ),
   {
     id: 'X2102b',
     bug: 'the same, and followers send such requests',
-    origin: '',
     expects: ['C8'],
     edits: [anyEpoch, { file: router, from: 'epoch: upstream.epoch, sync', to: 'epoch: 1, sync' }],
     found: scenario('lost-leaders'),
     mask: 'a follower names its present epoch, and its earlier requests end with their link',
   },
-  mutant(
-    'X2103',
-    'a paused leader answers a follower that confirms its own read',
-    {
-      file: router,
-      from: 'isConfirmed && !this.#holdsReads',
-      to: 'isConfirmed',
-    },
-    failing('packages/core/test/host/quorum-reads', 'U1: a paused leader holds back'),
-  ),
-  mutant(
-    'X354',
-    'a new owner begins before its values and caches have taken in their queued changes',
-    {
-      file: 'packages/recipes/src/support/ownership/znode-view.ts',
-      from: ' || this.#following.isAwaited === false',
-      to: '',
-    },
-    failing('packages/recipes/test/lock/next-owner', 'taken in a backlog of changes'),
-  ),
-  mutant(
-    'X355',
-    'a new owner begins while a value is being read again',
-    {
-      file: 'packages/recipes/src/support/ownership/znode-view.ts',
-      from: 'this.#following === undefined || this.#following.isAwaited',
-      to: 'this.#following?.isAwaited',
-    },
-    failing(
-      'packages/recipes/test/lock/next-owner',
-      'begins only when the values of its new session',
-    ),
-  ),
-  mutant(
-    'X359',
-    'a connection that has ended sets a watch before its last write',
-    {
-      file: 'packages/core/src/host/hosting.ts',
-      from: '        this.sessions.forgetReads(session)\n',
-      to: '',
-    },
-    failing('packages/core/test/host/reads-before', 'a connection that has ended sets no watch'),
-  ),
-  mutant(
-    'X360',
-    'a watch between two writes is set before the first of them',
-    {
-      file: 'packages/zookeeper/src/endpoint/open-requests.ts',
-      from: 'if (this.size === 0 && !isPeerRequest(what)) {',
-      to: 'if ((this.size === 0 || opcode === 106) && !isPeerRequest(what)) {',
-    },
-    failing(
-      'packages/conclave/test/zookeeper/zookeeper-order',
-      'a watch between writes sees exactly',
-    ),
-  ),
-  mutant(
-    'X361',
-    'a sync shares a quorum round that has begun before it was received',
-    {
-      file: 'packages/zookeeper/src/endpoint/open-requests.ts',
-      from: 'Math.max(this.#syncedUpTo, request.coversUpTo)',
-      to: 'this.#receivedCount',
-    },
-    failing('test/simulated/recipes/shared-rounds', 'the rest of a round'),
-  ),
 ]

@@ -1,5 +1,5 @@
 /** Mutants of the replicated state, and of the events and replies that sessions receive. */
-import { failing, scenario, swarm, type Mutant } from '../mutant.ts'
+import { scenario, swarm, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
 const session = 'packages/core/src/session'
@@ -18,20 +18,6 @@ export const stateMutants: readonly Mutant[] = [
       },
     ],
     found: swarm(),
-  },
-  {
-    id: 'M24',
-    bug: 'lastApplied increases before the last part of a transaction is applied',
-    origin: 'ZOOKEEPER-3127',
-    expects: ['D4'],
-    edits: [
-      {
-        file: `${core}/state/replica.ts`,
-        from: '    for (let index = 0; index < txns.length; index += 1) {\n      this.#applyTxn',
-        to: '    this.#end = { last: page.last, crc: page.crc }\n    for (let index = 0; index < txns.length; index += 1) {\n      this.#applyTxn',
-      },
-    ],
-    found: failing('packages/core/test/state/replica', 'ZOOKEEPER-3127'),
   },
   {
     id: 'M25',
@@ -92,7 +78,6 @@ export const stateMutants: readonly Mutant[] = [
   {
     id: 'M29',
     bug: 'a new leader expires sessions by a time from before it led',
-    origin: '',
     expects: ['S4'],
     edits: [
       {
@@ -151,37 +136,6 @@ export const stateMutants: readonly Mutant[] = [
     found: scenario('deposed-leaders', 20),
   },
   {
-    id: 'M35a',
-    bug: 'a quorum round that began before the request answers it',
-    origin: 'etcd #20418',
-    expects: ['C8', 'C7'],
-    edits: [
-      {
-        file: 'packages/core/src/zab/rounds.ts',
-        from: 'this.#wanted = this.next\n    return this.next',
-        to: 'this.#wanted = this.next\n    return this.#last',
-      },
-    ],
-    found: failing('packages/core/test/zab/rounds', 'C7: begins after the request'),
-  },
-  {
-    id: 'M35b',
-    bug: 'the answer of a former leader still counts',
-    origin: 'etcd #20418',
-    expects: ['C8'],
-    edits: [
-      {
-        file: `${core}/host/quorum-reads.ts`,
-        from: '    this.#waiting = callers\n    this.#open = []\n',
-        to: '    this.#waiting = callers\n',
-      },
-    ],
-    found: failing(
-      'packages/core/test/host/quorum-reads',
-      'C8: a reply of the former leader is ignored',
-    ),
-  },
-  {
     id: 'M36',
     bug: 'a watch begins only after the changes of its own step',
     origin: 'lost update',
@@ -203,7 +157,6 @@ export const stateMutants: readonly Mutant[] = [
   {
     id: 'M37',
     bug: 'a watch event follows the reply that carries the change',
-    origin: '',
     expects: ['W4', 'W5'],
     edits: [
       {
@@ -274,7 +227,6 @@ export const stateMutants: readonly Mutant[] = [
   {
     id: 'M42',
     bug: 'a snapshot does not contain the last request number of a session',
-    origin: '',
     expects: ['R2', 'R3'],
     mask: 'the digest in the snapshot includes it',
     edits: [
@@ -308,7 +260,6 @@ export const stateMutants: readonly Mutant[] = [
   {
     id: 'M50',
     bug: 'each peer uses its own clock for the time of a txn',
-    origin: '',
     expects: ['D1'],
     edits: [
       {

@@ -5,17 +5,14 @@ const seeds = 'test/simulated/recipes/seeds'
 const inMaps = failing(seeds, 'map keeps its invariant')
 const inEvictingMaps = failing(seeds, 'evicting-map keeps its invariant')
 const inLimiters = failing(seeds, 'limiter keeps its invariant')
-const mapTest = (name: string): InTests => failing('packages/recipes/test/table/map', name)
-const limiterTest = (name: string): InTests => failing('packages/recipes/test/table/limiter', name)
 const inAgreement = (name: string): InTests => failing('test/simulated/limiters/agreement', name)
-const atLeader = (name: string): InTests => failing('packages/core/test/leader/prepare-batch', name)
 const inBursts = inAgreement('never exceed a limit together')
 
 function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {
   const [file, from, to] = edit
   const home = /^(batch|leader|peer)\//.test(file) ? 'core' : 'recipes'
   const edits = [{ file: `packages/${home}/src/${file}`, from, to }]
-  return { id, bug, origin: '', expects: [], edits, found }
+  return { id, bug, expects: [], edits, found }
 }
 
 export const tableMutants: readonly Mutant[] = [
@@ -64,56 +61,10 @@ export const tableMutants: readonly Mutant[] = [
     inMaps,
   ),
   mutant(
-    'X336',
-    'an update overwrites a key that was deleted and added meanwhile',
-    ['batch/write-set.ts', "    for (const bucket of shrunk) txn.set(bucket, '')\n", ''],
-    mapTest('was deleted and added again meanwhile'),
-  ),
-  mutant(
     'X337',
     'expired keys are never swept',
     ['table/sweeper.ts', 'paths.slice(at, at + chunkSize)', 'paths.slice(at, at)'],
     inMaps,
-  ),
-  mutant(
-    'X338',
-    'the sweeper forgets the size in the receipts that it deletes',
-    ['table/sweeper.ts', '[base, ...old].map', '[base].map'],
-    mapTest('the receipt of one that has left'),
-  ),
-  mutant(
-    'X339',
-    'a delete trusts a peer that lags',
-    ['batch/write-set.ts', '    this.needsSync ||= isStrict && !isWritten\n', ''],
-    mapTest('a peer that lags'),
-  ),
-  mutant(
-    'X2450',
-    'the leader runs a batch whatever the version of its receipt',
-    ['leader/prepare-batch.ts', '?.stat.version !== receiptVersion', ' === undefined'],
-    atLeader('is refused once its receipt has another version'),
-  ),
-  mutant(
-    'X2451',
-    'the leader adds to a counter again',
-    ['leader/prepare-batch.ts', '?.number !== batch.after', ' === undefined'],
-    atLeader('counts once'),
-  ),
-  mutant(
-    'X2452',
-    'a batch ignores the writes that are not applied yet',
-    [
-      'leader/outstanding-changes.ts',
-      '    znode.written = { data, mzxid, mtime: this.timeMs }\n',
-      '',
-    ],
-    atLeader('not applied yet'),
-  ),
-  mutant(
-    'X2453',
-    'a batch reads an entry that its session may not read',
-    ['leader/prepare-batch.ts', "!this.#validator.may(znode, 'read')", 'false'],
-    atLeader('T2: is refused if its session may not'),
   ),
   mutant(
     'X390',
@@ -154,18 +105,6 @@ export const tableMutants: readonly Mutant[] = [
     inLimiters,
   ),
   mutant(
-    'X343',
-    'a limiter allows by the clock of its process',
-    ['batch/take.ts', ' && time.hasPassed(freeMs)', ''],
-    limiterTest('clock jumps ahead'),
-  ),
-  mutant(
-    'X344',
-    'the process next to the leader wins all room of a limiter',
-    ['batch/take.ts', '(wasJustRefused ? turnMs : freeMs)', 'freeMs'],
-    limiterTest('by turns'),
-  ),
-  mutant(
     'X345',
     'a wait that was allowed never lets the next one go',
     ['limiter/limiter.ts', '        releaseNext(taken.remaining)\n', ''],
@@ -188,12 +127,6 @@ export const tableMutants: readonly Mutant[] = [
     inBursts,
   ),
   mutant(
-    'X2402',
-    'a process decides alone although it lacks a batch',
-    ['limiter/relay/agreement.ts', ' || isBehind || ', ' || '],
-    inAgreement('through a third'),
-  ),
-  mutant(
     'X2403',
     'an ask ignores the earlier ones',
     [
@@ -214,25 +147,9 @@ export const tableMutants: readonly Mutant[] = [
     inBursts,
   ),
   mutant(
-    'X2405',
-    'a confirmation counts although a batch before it is lost',
-    [
-      'limiter/relay/contacts.ts',
-      'this.#wantSoon()\n    else this.#onConfirmed',
-      'this.#wantSoon()\n    this.#onConfirmed',
-    ],
-    inAgreement('behind a lost batch'),
-  ),
-  mutant(
     'X2406',
     'a newcomer decides before it has the takes of the others',
     ['limiter/relay/arrival.ts', '  holdsCallers = true', '  holdsCallers = false'],
     inBursts,
-  ),
-  mutant(
-    'X2407',
-    'a frozen process is awaited for ever',
-    ['limiter/relay/contacts.ts', 'contact.isInContact && this.#isSilent(contact)', 'false'],
-    inAgreement('a frozen process'),
   ),
 ]

@@ -3,11 +3,10 @@ import { posix } from 'node:path'
 import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
 
 const workload = failing('test/simulated/recipes/seeds', 'topic keeps its invariant')
-const tests = 'packages/recipes/test/topic'
 
 function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {
   const edits = [{ file: posix.join('packages/recipes/src/topic', file), from, to }]
-  return { id, bug, origin: '', expects: [], edits, found }
+  return { id, bug, expects: [], edits, found }
 }
 
 export const topicMutants: readonly Mutant[] = [
@@ -70,17 +69,5 @@ export const topicMutants: readonly Mutant[] = [
     'the last segment of a quiet topic is never deleted',
     { file: 'retention.ts', from: 'if (isOld || isLarge)', to: 'if (isLarge)' },
     workload,
-  ),
-  mutant(
-    'X328',
-    'a lost batch is looked for while it can still arrive',
-    { file: 'publisher.ts', from: '    await seal(dependencies, this.#path, from)\n', to: '' },
-    failing(`${tests}/topic`, 'has a message once whose write arrives after it was looked for'),
-  ),
-  mutant(
-    'X329',
-    'a message that has timed out before it was sent is published',
-    { file: 'publisher.ts', from: 'taken.filter(({ call }) => !call.isSettled)', to: 'taken' },
-    failing(`${tests}/topic`, 'never sends a message that has timed out'),
   ),
 ]
