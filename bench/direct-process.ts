@@ -1,5 +1,5 @@
 /**
- * A process of direct.ts and encryption.ts. A replica sends and receives numbered messages in each of several ways. With the role `browser`,
+ * A process of direct.ts. A replica sends and receives numbered messages in each of several ways. With the role `browser`,
  * it is the Socket.IO client that receives the broadcasts.
  */
 import { once } from 'node:events'
@@ -14,7 +14,6 @@ import { Server, type ServerOptions } from 'socket.io'
 import { io as connect } from 'socket.io-client'
 import { answerRequests, tell } from '../test/support/processes/ipc.ts'
 import { nowMs, sleep } from '../test/support/processes/waiting.ts'
-import { callFor } from './by-turns.ts'
 
 export type Way = 'direct' | 'logged' | 'redis' | 'io-direct' | 'io-logged' | 'io-redis'
 
@@ -48,7 +47,6 @@ function receiver(confirm: () => unknown): (message: Message) => void {
 }
 
 const app = options && (await join(options, '/bench', { onWait: () => undefined }))
-const map = app?.map<string>('writes')
 
 async function startReplica(): Promise<void> {
   if (app === undefined) return
@@ -91,24 +89,6 @@ const answers = {
   cpuMs() {
     const { user, system } = process.cpuUsage()
     return (user + system) / 1_000
-  },
-  voterCount: () => app?.peer.status().peer?.members.filter((one) => one.role === 'voter').length,
-  /** Writes one value after the other, and returns the time of each. */
-  async writeTimes(ms: number) {
-    const timesMs: number[] = []
-    await callFor(ms, 1, async () => {
-      const startMs = nowMs()
-      await map?.set(role, text)
-      timesMs.push(nowMs() - startMs)
-    })
-    return timesMs
-  },
-  async writeRate({ ms, callerCount }: { ms: number; callerCount: number }) {
-    const startMs = nowMs()
-    const count = await callFor(ms, callerCount, async (caller) =>
-      map?.set(`${role}-${caller}`, text),
-    )
-    return (count * 1_000) / (nowMs() - startMs)
   },
   /** Returns the latencies since the last call, once there are `count`. */
   async latencies(count: number) {

@@ -1,7 +1,7 @@
 /** What each process of the queue's lines does, whichever system it uses: adds jobs of about 200 B, and runs them. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
-import { callFor } from '../../by-turns.ts'
+import { callFor } from './call-for.ts'
 
 export const concurrency = 32
 const jobsPerCall = 1_000

@@ -6,7 +6,6 @@ import { until } from '../../../support/processes/waiting.ts'
 export class Relay {
   /** The method and the path of each request. */
   readonly requests: string[] = []
-  onRequest: ((request: string, fromHost: string | undefined) => void) | undefined
   /** Where new connections lead. */
   serverPort: number
   readonly #listener = createServer({ noDelay: true }, (client) =>
@@ -47,10 +46,7 @@ export class Relay {
     client.on('error', () => undefined).on('close', () => server.destroy())
     client.on('data', (chunk: Buffer) => {
       const text = chunk.toString('latin1')
-      for (const request of /^[A-Z]+ \S+(?= HTTP\/)/.exec(text) ?? []) {
-        this.requests.push(request)
-        this.onRequest?.(request, client.remoteAddress)
-      }
+      this.requests.push(...(/^[A-Z]+ \S+(?= HTTP\/)/.exec(text) ?? []))
       if (this.#awaited?.test(text) !== true) return
       this.#awaited = null
       server.unpipe(client)

@@ -1,4 +1,4 @@
-/** Replicas that find each other in a folder or a database, and whose links can be slow. */
+/** Replicas that find each other in a folder, and whose links can be slow. */
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
@@ -21,14 +21,11 @@ export interface Shop<Request> extends AsyncDisposable {
  */
 export async function startShop<Request>(
   programs: readonly string[],
-  delayMs = 0,
-  moreArguments: readonly string[] = [],
-  storageUrl?: string,
+  delayMs: number,
 ): Promise<Shop<Request | { readonly type: 'status' }>> {
   const relays: Server[] = []
   const ensemble = await Ensemble.create<Request | { readonly type: 'status' }>({
     count: programs.length,
-    parent: process.env['BENCH_DIR'],
     launch: async ({ id, dir, address, clientPort }) => {
       const bucket = join(dirname(dir), 'bucket')
       mkdirSync(bucket, { recursive: true })
@@ -36,20 +33,14 @@ export async function startShop<Request>(
       const options = {
         dir,
         ensemble: {
-          discover: storageUrl ?? pathToFileURL(bucket).href,
+          discover: pathToFileURL(bucket).href,
           address: `${host}:${address.port}`,
         },
         listen: { host, port: delayMs > 0 ? clientPort : address.port },
         secret: 'a1'.repeat(32),
       }
       return {
-        command: [
-          process.execPath,
-          '--no-warnings',
-          programs[id - 1]!,
-          JSON.stringify(options),
-          ...moreArguments,
-        ],
+        command: [process.execPath, '--no-warnings', programs[id - 1]!, JSON.stringify(options)],
       }
     },
     started: (member) => member.process.nextNotice(),

@@ -10,7 +10,7 @@ import type { Framework } from './sites.ts'
 export type Version = 'current' | 'released'
 
 /** Returns the path of a program that is bundled with this version. */
-export async function programOf(entry: string, version: Version): Promise<string> {
+async function programOf(entry: string, version: Version): Promise<string> {
   return version === 'current' ? bundled(entry) : fileURLToPath(await releasedProgram(entry))
 }
 
