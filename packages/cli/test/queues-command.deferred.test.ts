@@ -127,6 +127,18 @@ test('an operator retries all failed jobs once, although they fail again, and th
   expect(await queue.counts()).toMatchObject({ failed: 0, delayed: 1 })
 })
 
+test('an operator deletes a queue that has jobs only with --drop-jobs', async () => {
+  const app = await service('/leaving')
+  await app.queue('exports').add(1)
+  expect(await queues('delete', 'exports')).toMatchObject({
+    notes: expect.stringMatching(/has 1 job.*--drop-jobs/) as string,
+  })
+  expect((await queues('delete', 'exports', '--drop-jobs')).out).toBe(
+    'deleted /leaving/queues/exports\n',
+  )
+  expect(await app.queues()).toEqual([])
+})
+
 test('a mistake is refused with the right words', async () => {
   await (await service('/mistaken')).queue('parcels').add(1, { id: 'waits' })
   const refusals = [

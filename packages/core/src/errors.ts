@@ -139,6 +139,8 @@ export interface CoordinationErrorDetails {
   readonly limit?: 'memory'
   /** What the function has returned, for `LOCK_LOST`. */
   readonly result?: unknown
+  /** @internal */
+  readonly reason?: string
 }
 
 /**
@@ -163,6 +165,8 @@ export class CoordinationError extends Error {
   declare readonly limit?: 'memory'
   /** What the function has returned, if the code is `LOCK_LOST`. It is not enumerable, so logs omit it. */
   declare readonly result?: unknown
+  /** @internal Why a write was refused: the message without the operation that it names. It is not enumerable. */
+  declare readonly reason?: string
 
   /** Creates an error, for tests of code that handles errors. */
   constructor(code: ErrorCode, message: string, details: CoordinationErrorDetails = {}) {
@@ -173,6 +177,7 @@ export class CoordinationError extends Error {
     this.path = details.path
     if (details.limit !== undefined) this.limit = details.limit
     if ('result' in details) Object.defineProperty(this, 'result', { value: details.result })
+    if ('reason' in details) Object.defineProperty(this, 'reason', { value: details.reason })
   }
 
   /** Returns the fields for a log line: everything but `stack` and `cause`. */

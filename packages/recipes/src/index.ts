@@ -137,10 +137,13 @@ export type {
   NewJob,
   QueueControl,
   QueueCounts,
+  QueueDeleteOptions,
   QueueJob,
   QueueJobState,
+  QueueKeep,
   QueueLimits,
   QueueRate,
+  QueueRetryOptions,
   StoredJob,
   WorkerOptions,
 } from './queue/types.ts'

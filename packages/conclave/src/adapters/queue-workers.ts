@@ -4,7 +4,7 @@ import { CoordinationError } from '@conclave/core'
 import type { App, QueueJob, QueueLimits, WorkerOptions } from '@conclave/recipes'
 
 /** Options of `@QueueWorker()`: those of `work`, and those of `app.queue`. */
-export type QueueWorkerOptions = WorkerOptions & QueueLimits
+export type QueueWorkerOptions<Data = unknown> = WorkerOptions<Data> & QueueLimits
 
 interface WorkerMetadata extends MethodMetadata {
   readonly queue: string
@@ -17,7 +17,10 @@ const workerMetadata = Symbol('@QueueWorker()')
  * Calls a method for each job of a queue, like `app.queue(queue).work()`. The method gets the `QueueJob`, and returns
  * its result. The worker starts after the `onModuleInit` hooks of all modules. The module `ConclaveModule` must be imported.
  */
-export function QueueWorker(queue: string, options: QueueWorkerOptions = {}): MethodDecorator {
+export function QueueWorker<Data = unknown>(
+  queue: string,
+  options: QueueWorkerOptions<Data> = {},
+): MethodDecorator {
   return (target, key) => {
     // Otherwise the queue would have no worker, and nobody would be told.
     if (typeof key !== 'string' || typeof target === 'function') {
@@ -28,7 +31,7 @@ export function QueueWorker(queue: string, options: QueueWorkerOptions = {}): Me
       const message = `the method ${key} has @QueueWorker() twice: write a method for each queue`
       throw new CoordinationError('BAD_OPTION', message)
     }
-    const metadata: WorkerMetadata = { target, queue, options }
+    const metadata: WorkerMetadata = { target, queue, options: options as QueueWorkerOptions }
     Reflect.defineMetadata(workerMetadata, metadata, target, key)
   }
 }
@@ -51,11 +54,11 @@ export class QueueWorkers {
         instance,
         key,
       ) as WorkerMetadata
-      const { maxBytes, maxRunning, rate, ...workerOptions } = options
+      const { maxBytes, maxRunning, rate, keep, ...workerOptions } = options
       // Call through the instance, so that other decorators run too.
       const run = (job: QueueJob): unknown =>
         (Reflect.get(instance, key) as (job: QueueJob) => unknown).call(instance, job)
-      this.#app.queue(queue, { maxBytes, maxRunning, rate }).work(run, workerOptions)
+      this.#app.queue(queue, { maxBytes, maxRunning, rate, keep }).work(run, workerOptions)
     }
   }
 }

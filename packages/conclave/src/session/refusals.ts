@@ -61,7 +61,7 @@ export function refusalError(
   return new CoordinationError(
     code,
     `${what}: ${reason}`,
-    isMemory ? { path, limit: 'memory' } : { path },
+    isMemory ? { path, reason, limit: 'memory' } : { path, reason },
   )
 }
 

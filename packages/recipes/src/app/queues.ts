@@ -1,9 +1,10 @@
 /** Implements `App.queue`. queue/ has the recipe; this file ties its worker to the app's sessions and shutdown. */
 import { CoordinationError, type Call } from '@conclave/core'
-import { checkLimits, checkWorkerOptions, destinationOf } from '../queue/arguments.ts'
+import { checkLimits, checkWorkerOptions } from '../queue/arguments.ts'
 import { Producer } from '../queue/calls/producer.ts'
 import { controlOf } from '../queue/calls/queue-control.ts'
 import type { QueueLink } from '../queue/calls/queue-link.ts'
+import { idOf } from '../queue/format/job-batch.ts'
 import type {
   AddedJob,
   AddOptions,
@@ -14,12 +15,10 @@ import type {
   WorkerOptions,
 } from '../queue/types.ts'
 import type { Claim } from '../queue/working/claims.ts'
-import { idOf } from '../queue/working/run-job.ts'
 import { QueueWorker } from '../queue/working/worker.ts'
 import { updateData, type Change } from '../queue/writing/changes.ts'
 import { housekeeping, unbound } from '../support/calls/binding.ts'
 import { Deadline } from '../support/calls/deadline.ts'
-import { packValue } from '../support/encoding/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import type { Work } from './work.ts'
@@ -51,7 +50,10 @@ export interface Queue<Data = unknown, Result = unknown> extends QueueControl<Da
    * Runs `fn` for the queue's jobs, until the app closes. A job is done when `fn` returns, and is retried when it
    * throws. An app has one worker for a queue. `stop()` gives the running jobs 20 s, and then aborts their signals.
    */
-  work(fn: (job: QueueJob<Data>) => Result | PromiseLike<Result>, options?: WorkerOptions): Work
+  work(
+    fn: (job: QueueJob<Data>) => Result | PromiseLike<Result>,
+    options?: WorkerOptions<Data>,
+  ): Work
 }
 
 /** Returns the handle of a queue. Throws if an option is invalid. */
@@ -69,7 +71,13 @@ export function queueOf<Data, Result>(
     add: (...given) => producer.add(...given),
     addAll: (jobs, call) => producer.addAll(jobs, call),
     run: (data, given) => producer.run(data, given) as Promise<Result>,
-    work: (fn, given) => beginWork(reconnecting, link, fn as (job: QueueJob) => unknown, given),
+    work: (fn, given) =>
+      beginWork(
+        reconnecting,
+        link,
+        fn as (job: QueueJob) => unknown,
+        given as WorkerOptions | undefined,
+      ),
   }
 }
 
@@ -85,8 +93,11 @@ function beginWork(
   const dependencies = {
     state,
     grace: reconnecting.grace,
-    requestWrite: () => housekeeping(() => link.requestWrite()),
-    update: (claim: Claim, data: unknown) => update(link, claim, data),
+    lingering: link.lingering,
+    pacer: link.pacer,
+    drops: writer.drops,
+    wakeWriter: () => housekeeping(() => link.wake()),
+    update: (claim: Claim, data: Uint8Array) => update(link, claim, data),
     submit: (change: Change<boolean>) =>
       housekeeping(() => link.submit(`the worker of ${what}`, change, undefined)),
   }
@@ -116,10 +127,9 @@ function beginWork(
   return { name: what, stop, [Symbol.asyncDispose]: stop }
 }
 
-async function update(link: QueueLink, claim: Claim, data: unknown): Promise<void> {
+async function update(link: QueueLink, claim: Claim, bytes: Uint8Array): Promise<void> {
   const { what } = link.state
   const updating = `update() of job ${idOf(claim)} of ${what}`
-  const bytes = packValue(data, destinationOf(`the data for ${what}`, link.state.host.sessions))
   const change = updateData(claim.place, claim.workerSession.name, bytes)
   if (claim.end === undefined && (await link.submit(updating, change, undefined))) return
   const message = `${updating} failed: this attempt is over, or the job was removed; await update() in the job's function`

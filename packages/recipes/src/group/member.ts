@@ -1,6 +1,7 @@
 /** The details of a group member, and their JSON encoding in its znode. */
 import { TextDecoder } from 'node:util'
 import type { ReadResult, Zxid } from '@conclave/core'
+import { protocolVersion } from '@conclave/core/internal'
 import { badOption, checkOptions } from '@conclave/runtime'
 import { decodeJson, jsonFields } from '../support/encoding/json-text.ts'
 import type { Readers } from '../support/encoding/plain-data.ts'
@@ -65,7 +66,18 @@ export function encodeMember(details: MemberDetails, readers?: Readers): string 
     weight: checkWeight(weight),
     data,
     exactData,
+    protocol: protocolVersion,
   })
+}
+
+/** Returns the version of the protocol that a member's process speaks; 0 if it does not say, as those of 0.12.0. */
+export function protocolOf({ data }: ReadResult): number {
+  try {
+    const { protocol } = JSON.parse(new TextDecoder().decode(data)) as { protocol?: unknown }
+    return typeof protocol === 'number' ? protocol : 0
+  } catch {
+    return 0
+  }
 }
 
 /** Returns the member of a znode, or `undefined` if the znode is something else. `json` is for a reader that passes the member on as JSON. */

@@ -12,7 +12,7 @@ import {
   isRecord,
   refuseUnknownKeys,
 } from '@conclave/runtime'
-import { checkRules, type RetryOptions } from '../jobs/runs/run-rules.ts'
+import { checkRules } from '../jobs/runs/run-rules.ts'
 import type { Destination, Readers } from '../support/encoding/plain-data.ts'
 import { packValue } from '../support/encoding/message-pack.ts'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../support/ownership/attempt.ts'
@@ -20,7 +20,15 @@ import { jobMark, optionBeside, runMark } from '../support/ownership/owner-field
 import { refuseBullMqOptions } from './bullmq-habits.ts'
 import type { JobTerms, RetryRules } from './format/job-batch.ts'
 import { limitKeys } from './format/settings.ts'
-import type { AddOptions, QueueJobState, QueueLimits, QueueRate, WorkerOptions } from './types.ts'
+import type {
+  AddOptions,
+  QueueJobState,
+  QueueKeep,
+  QueueLimits,
+  QueueRate,
+  QueueRetryOptions,
+  WorkerOptions,
+} from './types.ts'
 
 export const jobKeys = ['id', 'replace', 'key', 'priority', 'delayMs', 'retry', 'keepMs']
 export const jobStates: readonly QueueJobState[] = [
@@ -39,6 +47,8 @@ const bounds = {
   maxRunning: { min: 1, max: 1_000_000, what: 'Infinity, or a number of jobs' },
   rate: { min: 1, max: 1_000_000_000, what: 'a number of jobs' },
   priority: { min: -(2 ** 31), max: 2 ** 31 - 1, what: 'a priority' },
+  keep: { min: 0, max: 1_000_000_000, what: 'a number of jobs' },
+  crashes: { min: 1, max: 1_000, what: 'a number of crashes in a row' },
   concurrency: { min: 1, max: 1_000, what: 'a number of jobs' },
 }
 
@@ -54,6 +64,7 @@ export interface CheckedJob {
 export interface WorkerRules extends TimeLimits {
   readonly concurrency: number
   readonly retry: RetryRules
+  readonly onFailed: WorkerOptions['onFailed']
 }
 
 /** Describes a job's data or result for the encoder. */
@@ -70,7 +81,7 @@ export function destinationOf(what: string, readers: Readers): Destination {
 export function checkLimits(options: QueueLimits | undefined, what: string): QueueLimits {
   refuseBullMqOptions(options)
   checkOptions(options, limitKeys, what)
-  const { maxBytes, maxRunning, rate } = options ?? {}
+  const { maxBytes, maxRunning, rate, keep } = options ?? {}
   if (maxBytes !== undefined) integerOption(maxBytes, 'maxBytes', bounds.maxBytes)
   if (maxRunning !== undefined && maxRunning !== Infinity)
     integerOption(maxRunning, 'maxRunning', bounds.maxRunning)
@@ -78,6 +89,7 @@ export function checkLimits(options: QueueLimits | undefined, what: string): Que
     ...(maxBytes !== undefined && { maxBytes }),
     ...(maxRunning !== undefined && { maxRunning }),
     ...(rate !== undefined && { rate: rate !== false && checkRate(rate) }),
+    ...(keep !== undefined && { keep: keep !== false && checkKeep(keep) }),
   }
 }
 
@@ -93,7 +105,7 @@ export function checkJob(data: unknown, options: AddOptions, to: Destination): C
   if (id !== undefined) terms.id = checkName(id, 'id')
   if (key !== undefined) terms.key = checkName(key, 'key')
   if (delayMs !== undefined && delayMs !== 0) terms.delayMs = checkLongTime(delayMs, 'delayMs')
-  if (keepMs !== undefined && keepMs !== 0) terms.keepMs = checkLongTime(keepMs, 'keepMs')
+  if (keepMs !== undefined) terms.keepMs = checkLongTime(keepMs, 'keepMs')
   if (retry !== undefined) terms.retry = checkRetry(retry)
   integerOption(priority, 'priority', bounds.priority)
   return { data: packValue(data, to), priority, replaces, terms }
@@ -102,12 +114,15 @@ export function checkJob(data: unknown, options: AddOptions, to: Destination): C
 /** Throws `BAD_OPTION`. */
 export function checkWorkerOptions(options: WorkerOptions | undefined, what: string): WorkerRules {
   refuseBullMqOptions(options)
-  checkOptions(options, ['concurrency', 'retry', ...timeLimitKeys], what)
-  const { concurrency = 10, retry = { attempts: 15 } } = options ?? {}
+  checkOptions(options, ['concurrency', 'retry', 'onFailed', ...timeLimitKeys], what)
+  const { concurrency = 10, retry = { attempts: 15 }, onFailed } = options ?? {}
+  if (onFailed !== undefined && typeof onFailed !== 'function')
+    throw badOption('onFailed', onFailed, 'expected a function')
   return {
     ...checkTimeLimits(options ?? {}),
     concurrency: integerOption(concurrency, 'concurrency', bounds.concurrency),
     retry: checkRetry(retry),
+    onFailed,
   }
 }
 
@@ -138,12 +153,36 @@ function checkRate(rate: QueueRate): QueueRate {
   }
 }
 
-function checkRetry(retry: RetryOptions): RetryRules {
+function checkKeep(keep: QueueKeep): QueueKeep {
+  if (!isRecord(keep))
+    throw badOption(
+      'keep',
+      keep,
+      'expected false, or an object such as { ms: 86400000, count: 5000 }',
+    )
+  refuseBullMqOptions(keep, 'keep.')
+  refuseUnknownKeys(keep, ['ms', 'count'], 'keep.')
+  const { ms, count } = keep
+  return {
+    ms: checkLongTime(ms, 'keep.ms'),
+    ...(count !== undefined && { count: integerOption(count, 'keep.count', bounds.keep) }),
+  }
+}
+
+function checkRetry(retry: QueueRetryOptions): RetryRules {
   if (!isRecord(retry))
     throw badOption('retry', retry, 'expected an object such as { attempts: 3 }')
   refuseBullMqOptions(retry, 'retry.')
-  const { attempts, backoffMs, maxBackoffMs } = checkRules({ retry })
-  return { attempts, backoffMs, maxBackoffMs }
+  refuseUnknownKeys(retry, ['attempts', 'crashes', 'backoffMs', 'maxBackoffMs'], 'retry.')
+  const { crashes, ...throws } = retry
+  const { attempts, backoffMs, maxBackoffMs } = checkRules({ retry: throws })
+  if (crashes === undefined) return { attempts, backoffMs, maxBackoffMs }
+  return {
+    attempts,
+    backoffMs,
+    maxBackoffMs,
+    crashes: integerOption(crashes, 'retry.crashes', bounds.crashes),
+  }
 }
 
 /** An id or a key can be personal data, so no error shows one. */

@@ -6,10 +6,15 @@ const remedies = new Map([
   ['attempts', 'write retry: { attempts }'],
   ['backoff', 'write retry: { attempts, backoffMs }'],
   ['limiter', 'pass rate: { limit, windowMs } to app.queue()'],
-  ['removeOnComplete', 'a job is deleted when it is done, unless it has keepMs'],
+  [
+    'removeOnComplete',
+    'a job is deleted when it is done, unless it has keepMs, or its queue has keep',
+  ],
+  ['maxStalledCount', 'write retry: { attempts, crashes }, with one crash more'],
   ['deduplication', 'write id, and to debounce also replace: true'],
   ['repeat', 'let app.schedule() add the job'],
   ['retry.delay', 'write retry.backoffMs'],
+  ['keep.age', 'write keep.ms'],
   ['rate.max', 'write rate.limit'],
   ['rate.duration', 'write rate.windowMs'],
 ])

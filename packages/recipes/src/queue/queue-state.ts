@@ -7,6 +7,8 @@ import { parentOf } from '@conclave/core/internal'
 import { asNotice } from '../support/application-callbacks.ts'
 import { findEach } from '../support/calls/find-each.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
+import { withRealTimers, type Clock } from '../support/clock.ts'
+import { codeOf, isAboutSize } from '../support/error-codes.ts'
 import { ensureZnode, retry, type Dependencies } from '../support/writes/retry.ts'
 import type { LastSample } from '../table/last-sample.ts'
 import { LeaderClock } from '../table/leader-clock.ts'
@@ -17,13 +19,21 @@ import {
   formatSettings,
   isSetUp,
   parseSettings,
+  withOptions,
   type Settings,
 } from './format/settings.ts'
+import { latestFormat } from './format/stored-json.ts'
+import { observeRollout, type Rollout } from './format-guard.ts'
 import { noUsage, parseUsage, type Usage } from './format/usage.ts'
 import type { QueueLimits } from './types.ts'
 
 /** A sample of the leader's clock from a slow write counts as no later than this after its lower bound. */
 const maxSampleWidthMs = 50
+/** How often a process looks whether it may store an option that needs the latest format. */
+const upgradePollMs = 30_000
+
+/** In which capacity a process loads a queue. An operator stores no option, and does not create the queue. */
+export type Role = 'worker' | 'producer' | 'operator'
 
 /** What queues need of their app, or of an operator's session. */
 export interface QueueHost {
@@ -45,25 +55,31 @@ export class QueueState {
   readonly host: QueueHost
   readonly layout: QueueLayout
   readonly clock: LeaderClock
+  /** For the queue's own waits. They are for the leader's time or for other processes, which fake timers do not advance. */
+  readonly timers: Clock
   settings: Versioned<Settings> = { value: defaultSettings, version: 0, mzxid: -1 }
   usage: Versioned<Usage> = { value: noUsage, version: 0, mzxid: -1 }
   /** Set while another process has replaced an option of this one. */
   disagreement: CoordinationError | undefined
-  /** The options that this app has given, and those of them that it has stored. */
+  /** The options that this app has given, and those of them that it has stored in each role. */
   #given: QueueLimits = {}
-  #stored: QueueLimits = this.#given
+  readonly #stored = { worker: this.#given, producer: this.#given }
+  /** The local time before which no option is stored again. */
+  #upgradePollMs = -Infinity
+  #hasObservedRollout = false
+  #session: Session | undefined
 
   constructor(host: QueueHost, name: string, path: string) {
     const { clock, entropy } = host.sessions
     this.what = `queue ${name}`
     this.host = host
+    this.timers = withRealTimers(clock)
     this.layout = new QueueLayout(path)
-    this.clock = new LeaderClock(this.layout.clock, { clock, entropy, lastSample: host.lastSample })
-  }
-
-  /** True if `load` must be awaited before the next add. */
-  get hasUnstoredOptions(): boolean {
-    return this.#stored !== this.#given
+    this.clock = new LeaderClock(this.layout.clock, {
+      clock: this.timers,
+      entropy,
+      lastSample: host.lastSample,
+    })
   }
 
   /** The leader's time, as well as it is known without a write. Only reads go by it. */
@@ -82,48 +98,44 @@ export class QueueState {
       const message = `option ${option} of ${this.what} is ${own}, but this app has already used the queue with ${other}: give the same value, or leave it out`
       throw new CoordinationError('BAD_OPTION', message)
     }
-    if (Object.keys(options).some((option) => !(option in this.#given)))
-      this.#given = { ...this.#given, ...options }
+    if (Object.keys(options).every((option) => option in this.#given)) return
+    this.#given = { ...this.#given, ...options }
+    this.#upgradePollMs = -Infinity
   }
 
   dependenciesIn(session: Session): Dependencies {
-    const { clock, entropy } = this.host.sessions
-    return { session, clock, entropy }
+    return { session, clock: this.timers, entropy: this.host.sessions.entropy }
   }
 
-  /** Reads the settings and the usage, and creates the queue if there is none. With `storesOptions`, it stores those that it has not yet. */
-  async load(session: Session, storesOptions: boolean): Promise<void> {
-    const given = storesOptions ? this.#given : this.#stored
-    const fresh = Object.entries(given).filter(([option]) => !(option in this.#stored))
-    await this.change(session, Object.fromEntries(fresh))
-    this.#stored = given
+  /** Returns the local time from which `load` has options to store in this role. */
+  optionsDueMs(role: Role): number {
+    return role === 'operator' || this.#stored[role] === this.#given
+      ? Infinity
+      : this.#upgradePollMs
   }
 
-  /** Like `load`, and stores these settings. */
-  async change(
-    session: Session,
-    changes: Partial<Settings>,
-    signal = session.alive,
-  ): Promise<void> {
-    const { root, usage } = this.layout
-    const dependencies = this.dependenciesIn(session)
-    const change = async (): Promise<void> => {
-      for (;;) {
-        const [found, used] = await findEach(session, [root, usage], {
-          read: 'linearizable',
-          signal,
-        })
-        if (isSetUp(found)) {
-          this.onRead(root, found)
-          if (used !== undefined) this.onRead(usage, used)
-          const { value, version } = this.settings
-          const text = formatSettings({ ...value, ...changes })
-          if (text === formatSettings(value)) return
-          await session.set(root, text, { version, signal })
-        } else await this.#create(dependencies, found, { ...defaultSettings, ...changes })
-      }
-    }
-    await retry(dependencies, change, { onConflict: 'retry', signal })
+  /** Reads the settings and the usage, and stores the options that this app has not stored yet. Returns false if there is no queue. */
+  async load(session: Session, role: Role): Promise<boolean> {
+    if (role === 'operator') return retry(this.dependenciesIn(session), () => this.#read(session))
+    const given = this.#given
+    let storable = given
+    await this.#change(session, session.alive, async (stored) => {
+      const needsUpgrade = stored.format < latestFormat && typeof given.keep === 'object'
+      const isLooking = needsUpgrade || !this.#hasObservedRollout
+      const mayUpgrade = isLooking && (await this.#observeRollout(session)) !== 'mixed'
+      storable = needsUpgrade && !mayUpgrade ? withoutKeep(given) : given
+      const fresh = Object.entries(storable).filter(([option]) => !(option in this.#stored[role]))
+      const settings = withOptions(stored, Object.fromEntries(fresh), role === 'worker')
+      return needsUpgrade && mayUpgrade ? { ...settings, format: latestFormat } : settings
+    })
+    this.#stored.producer = this.#stored[role] = storable
+    if (storable !== given) this.#upgradePollMs = this.clock.localMs + upgradePollMs
+    this.#compareOptions()
+    return true
+  }
+
+  setPaused(session: Session, isPaused: boolean, signal: AbortSignal): Promise<void> {
+    return this.#change(session, signal, (stored) => ({ ...stored, isPaused }))
   }
 
   /** Notes a state of the root or of `usage`, unless a later one is known. Ignores other znodes. */
@@ -135,32 +147,85 @@ export class QueueState {
     this.#compareOptions()
   }
 
-  async #create(
-    dependencies: Dependencies,
-    emptyRoot: ReadResult | undefined,
-    settings: Settings,
+  /** Returns false if there is no queue. */
+  async #read(session: Session, signal?: AbortSignal): Promise<boolean> {
+    const { root, usage } = this.layout
+    const [found, used] = await findEach(session, [root, usage], { read: 'linearizable', signal })
+    // No cached version outlives its session: after a restore, the zxids and versions are lower.
+    if (session !== this.#session) {
+      this.#session = session
+      this.settings = { ...this.settings, mzxid: -1 }
+      this.usage = { ...this.usage, mzxid: -1 }
+    }
+    if (!isSetUp(found)) return false
+    this.onRead(root, found)
+    if (used !== undefined) this.onRead(usage, used)
+    return true
+  }
+
+  /** Changes the settings by compare-and-set. It first creates the queue if there is none. */
+  #change(
+    session: Session,
+    signal: AbortSignal,
+    change: (stored: Settings) => Settings | Promise<Settings>,
   ): Promise<void> {
-    const { root, skeleton } = this.layout
-    const txn = dependencies.session.txn()
-    if (emptyRoot === undefined) {
-      await ensureZnode(dependencies, parentOf(root))
-      txn.create(root, formatSettings(settings))
-    } else txn.set(root, formatSettings(settings), emptyRoot.stat.version)
+    const write = async (): Promise<void> => {
+      for (;;) {
+        if (await this.#read(session, signal)) {
+          const { value, version } = this.settings
+          const text = formatSettings(await change(value))
+          if (text === formatSettings(value)) return
+          await session.set(this.layout.root, text, { version, signal })
+        } else await this.#create(session)
+      }
+    }
+    return retry(this.dependenciesIn(session), write, { onConflict: 'retry', signal })
+  }
+
+  /** An app that may not read its members, or not write the record, keeps the older format. */
+  async #observeRollout(session: Session): Promise<Rollout> {
+    const observe = () => observeRollout(session, parentOf(this.layout.root), this.estimatedMs)
+    const rollout = await observe().catch((error: unknown): Rollout => {
+      if (codeOf(error) === 'NO_AUTH' || isAboutSize(error)) return 'mixed'
+      throw error
+    })
+    this.#hasObservedRollout = true
+    return rollout
+  }
+
+  async #create(session: Session): Promise<void> {
+    const { root } = this.layout
+    const emptyRoot = await session.find(root)
+    if (emptyRoot !== undefined && emptyRoot.data.length > 0) return
+    if (emptyRoot === undefined) await ensureZnode(this.dependenciesIn(session), parentOf(root))
+    const format = (await this.#observeRollout(session)) === 'current' ? latestFormat : 1
+    // The queue may have been deleted since this app stored its options. No job may start without them.
+    const options = format === latestFormat ? this.#given : withoutKeep(this.#given)
+    const settings = withOptions({ ...defaultSettings, format }, options, false)
+    this.#stored.worker = this.#stored.producer = {}
+    const txn = session.txn()
+    if (emptyRoot === undefined) txn.create(root, formatSettings(settings))
+    else txn.set(root, formatSettings(settings), emptyRoot.stat.version)
     // Somebody has deleted the queue while this app was using it, and a writer has made its receipt again.
-    const names = emptyRoot === undefined ? [] : await dependencies.session.children(root)
+    const names = emptyRoot === undefined ? [] : await session.children(root)
     const present = new Set(names.map((name) => `${root}/${name}`))
-    for (const path of skeleton) if (!present.has(path)) txn.create(path)
+    for (const path of this.layout.skeleton(format)) if (!present.has(path)) txn.create(path)
     await txn.commit()
   }
 
   #compareOptions(): void {
-    const difference = differenceOf(this.#stored, this.settings.value)
+    const difference = differenceOf(this.#stored.producer, this.settings.value)
     const previous = this.disagreement?.message
     this.disagreement = undefined
     if (difference === undefined) return
     const { option, own, other } = difference
-    const message = `option ${option} of ${this.what} is ${own} in this process, but another process has since stored ${other}, which now holds for all: give all processes the same value, unless a deploy is changing it`
+    const message = `option ${option} of ${this.what} is ${own} in this process, but another process has stored ${other}, which holds for all: give all processes the same value, above all the workers, unless a deploy is changing it`
     this.disagreement = asNotice(new CoordinationError('BAD_OPTION', message))
     if (message !== previous) this.host.onError(this.disagreement, this.what)
   }
+}
+
+/** Returns the options that format 1 can hold. */
+function withoutKeep(options: QueueLimits): QueueLimits {
+  return Object.fromEntries(Object.entries(options).filter(([option]) => option !== 'keep'))
 }

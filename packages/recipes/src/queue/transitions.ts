@@ -2,39 +2,75 @@
  * The life of a job, as pure functions from its stored form to the next. `undefined` means that the job is deleted.
  *
  *     waiting → running → done, failed, or waiting again
+ *
+ * The hook `onFailed` of a failed job goes through the same steps. Throws and crashes have separate budgets.
  */
 import type { RecordedError } from '../jobs/runs/run-record.ts'
-import { keepsResult, type Job, type RetryRules } from './format/job-batch.ts'
+import {
+  attemptOf,
+  goneMsOf,
+  isClaimed,
+  keepFailedMs,
+  type Job,
+  type RetryRules,
+} from './format/job-batch.ts'
 
 /** From this many crashes on, a job is a *suspect*: it waits, and no process runs two suspects at a time. */
 const suspicion = { crashCount: 2, waitMs: 5 * 60_000 }
+const defaultCrashLimit = 3
 
 /** How an attempt has ended. */
 export type End =
-  | { readonly type: 'done'; readonly resultBytes?: number; readonly error?: RecordedError }
-  /** Without `retryMs`, the time of the next attempt, the failure is final. */
+  /** `result` is encoded, and `error` says why it could not be. `keepMs` is that of the queue's option `keep`. */
   | {
-      readonly type: 'failed'
-      readonly error: RecordedError
-      readonly retryMs?: number
-      readonly isInterrupted?: boolean
+      readonly type: 'done'
+      readonly result?: Uint8Array
+      readonly error?: RecordedError
+      readonly keepMs?: number | undefined
     }
-  /** The attempt does not count. */
-  | { readonly type: 'released'; readonly dueMs?: number }
+  /** Without `retryMs`, the time of the next attempt, the failure is final. */
+  | { readonly type: 'failed'; readonly error: RecordedError; readonly retryMs?: number }
+  /** The worker has lost the job while its function ran. That counts as a crash. */
+  | { readonly type: 'interrupted'; readonly error: RecordedError }
+  /** The function has thrown `later`. */
+  | { readonly type: 'postponed'; readonly dueMs: number }
+  /** A stop of the worker has aborted the function. */
+  | { readonly type: 'released' }
+  /** The function was never called. */
+  | { readonly type: 'returned' }
+
+/** What a transition depends on, beside the job. */
+export interface Circumstances {
+  readonly nowMs: number
+  /** True if the worker that stores it has `onFailed`. */
+  readonly hasHook: boolean
+}
 
 export function isSuspect({ deaths = 0 }: Job): boolean {
   return deaths >= suspicion.crashCount
 }
 
-/** Returns true if the crash of a worker that has claimed the job, and not even started it, would do little harm. */
+/** Returns the number of crashes in a row that fails a job. */
+export function crashLimitOf({ crashes, attempts }: RetryRules): number {
+  return crashes ?? Math.min(attempts, defaultCrashLimit)
+}
+
+/** Returns false for a job that runs at most once. */
+export function isRepeatable(rules: RetryRules): boolean {
+  return rules.attempts > 1 || crashLimitOf(rules) > 1
+}
+
+/** Returns true if the crash of a worker that has claimed the job, and not even started it, would only delay it. */
 export function mayBePrefetched(job: Job, rules: RetryRules): boolean {
-  return job.deaths === undefined && (job.attempts ?? 0) + 1 < rules.attempts
+  return job.deaths === undefined && crashLimitOf(rules) > 1
 }
 
 export function claimed(job: Job, worker: string, rules: RetryRules): Job {
-  const attempts = (job.attempts ?? 0) + 1
-  const running: Job = { ...job, state: 'running', worker, attempts }
-  return attempts < rules.attempts ? running : { ...running, isLast: true }
+  const attempt = attemptOf(job) + 1
+  const isLast = (job.deaths ?? 0) + 1 >= crashLimitOf(rules) || undefined
+  return job.hook === undefined
+    ? { ...job, state: 'running', worker, attempts: attempt, isLast }
+    : { ...job, hook: 'running', worker, hookAttempts: attempt, isLast }
 }
 
 /** Returns the wait after a failed attempt, from 1. `fraction` is random, and adds up to a tenth. */
@@ -43,48 +79,104 @@ export function backoffMsOf(attempt: number, rules: RetryRules, fraction: number
   return Math.round(Math.min(ms, rules.maxBackoffMs))
 }
 
-/** Applies the end that the worker of the job's last claim reports, even after that worker was taken for dead. */
-export function ended(job: Job, end: End, nowMs: number): Job | undefined {
+/**
+ * Applies the end that the worker of the job's last claim reports, even after that worker was taken for dead. `claim` is the
+ * job as that claim has stored it.
+ */
+export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job | undefined {
   if (job.fate !== undefined) return undefined
-  if (end.type === 'done' && !keepsResult(job)) return undefined
-  const isLate = job.state !== 'running'
-  const deaths = (job.deaths ?? 0) - Number(isLate) || undefined
-  const idle: Job = { ...job, state: undefined, worker: undefined, isLast: undefined, deaths }
-  if (end.type === 'done')
-    return {
-      ...idle,
-      state: 'done',
-      endedMs: nowMs,
-      resultBytes: end.resultBytes,
-      error: end.error,
+  if (end.type === 'done') return completed(job, claim, end, now.nowMs)
+  // A crash has failed the job, and the next job of its key may have started.
+  if ((claim.hook === undefined ? job.state : job.hook) === 'failed')
+    return { ...job, worker: undefined }
+  const { attempts, hookAttempts, deaths, isLast, dueMs, error } = claim
+  const running: Job = {
+    ...job,
+    worker: undefined,
+    attempts,
+    hookAttempts,
+    deaths,
+    isLast,
+    dueMs,
+    error,
+  }
+  switch (end.type) {
+    case 'failed': {
+      if (end.retryMs === undefined) return failed(running, end.error, now)
+      return { ...unclaimed(running, end.error), deaths: undefined, dueMs: end.retryMs }
     }
-  // The next job of its key may have started.
-  if (job.state === 'failed') return { ...job, worker: undefined }
-  if (end.type === 'released')
-    return {
-      ...idle,
-      attempts: (job.attempts ?? 1) - 1 || undefined,
-      dueMs: end.dueMs ?? job.dueMs,
-    }
-  const { error, retryMs } = end
-  return retryMs === undefined
-    ? { ...idle, state: 'failed', endedMs: nowMs, error }
-    : { ...idle, dueMs: retryMs, error }
+    case 'interrupted':
+      return crashed(running, end.error, now)
+    case 'postponed':
+      return { ...uncounted(running), deaths: undefined, dueMs: end.dueMs }
+    case 'released':
+    case 'returned':
+      return uncounted(running)
+  }
 }
 
-/** Applies the crash of a running job's worker. */
-export function orphaned(job: Job, nowMs: number): Job | undefined {
+/** Applies the end of a running job's worker, which has reported no end of the job. */
+export function orphaned(job: Job, now: Circumstances): Job | undefined {
   if (job.fate !== undefined) return undefined
-  const deaths = (job.deaths ?? 0) + 1
-  const times = deaths === 1 ? '' : `, for the ${deaths === 2 ? 'second' : 'third'} time`
-  const message = `the process that had claimed the job has died or lost its session${times}`
-  const error = { name: 'CoordinationError', message, code: 'SESSION_EXPIRED' }
-  const idle: Job = { ...job, state: undefined, isLast: undefined, deaths, error }
-  if (job.isLast === true || isSuspect(job)) return { ...idle, state: 'failed', endedMs: nowMs }
-  return isSuspect(idle) ? { ...idle, dueMs: nowMs + suspicion.waitMs } : idle
+  if (goneMsOf(job) === 0) return uncounted(job)
+  const times = job.deaths === undefined ? '' : `, ${job.deaths + 1} times in a row`
+  const message = `the process that had claimed the job has crashed or lost its session${times}`
+  return crashed(job, { name: 'CoordinationError', message, code: 'SESSION_EXPIRED' }, now)
 }
 
 /** A running job stays until its attempt has ended, so that the next of its key or id does not run beside it. */
-export function discarded(job: Job, fate: NonNullable<Job['fate']>): Job | undefined {
-  return job.state === 'running' ? { ...job, fate } : undefined
+export function discarded(
+  job: Job,
+  fate: NonNullable<Job['fate']>,
+  keepsId = false,
+): Job | undefined {
+  return isClaimed(job) ? { ...job, fate, keepsId: keepsId || undefined } : undefined
+}
+
+function completed(
+  job: Job,
+  claim: Job,
+  end: Extract<End, { type: 'done' }>,
+  nowMs: number,
+): Job | undefined {
+  const keepMs = job.keepMs ?? end.keepMs
+  const isKept = claim.hook !== undefined || (keepMs ?? 0) > 0 || job.isAwaited === true
+  if (!isKept) return undefined
+  const idle: Job = { ...unclaimed(job), worker: undefined, deaths: undefined }
+  if (claim.hook !== undefined)
+    return { ...idle, hook: 'done', expiryMs: nowMs + (end.keepMs ?? keepFailedMs) }
+  const outcome = { resultBytes: end.result?.length, error: end.error }
+  return {
+    ...idle,
+    state: 'done',
+    hook: undefined,
+    attempts: claim.attempts,
+    keepMs,
+    endedMs: nowMs,
+    ...outcome,
+  }
+}
+
+function crashed(job: Job, error: RecordedError, now: Circumstances): Job {
+  if (job.isLast === true) return failed(job, error, now)
+  const waiting: Job = { ...uncounted(job, error), deaths: (job.deaths ?? 0) + 1 }
+  return isSuspect(waiting) ? { ...waiting, dueMs: now.nowMs + suspicion.waitMs } : waiting
+}
+
+function failed(job: Job, error: RecordedError, { nowMs, hasHook }: Circumstances): Job {
+  const idle: Job = { ...unclaimed(job, error), deaths: undefined }
+  if (job.hook !== undefined) return { ...idle, hook: 'failed' }
+  return { ...idle, state: 'failed', endedMs: nowMs, ...(hasHook && { hook: 'due', dueMs: 0 }) }
+}
+
+/** Ends a claim. A hook's `error` is not stored, because each of its attempts needs that of the job. */
+function unclaimed(job: Job, error = job.error): Job {
+  const idle: Job = { ...job, isLast: undefined, gone: undefined }
+  return job.hook === undefined ? { ...idle, state: undefined, error } : { ...idle, hook: 'due' }
+}
+
+/** Like `unclaimed`, and takes back the attempt. */
+function uncounted(job: Job, error?: RecordedError): Job {
+  const count = Math.max(0, attemptOf(job) - 1) || undefined
+  return { ...unclaimed(job, error), [job.hook === undefined ? 'attempts' : 'hookAttempts']: count }
 }

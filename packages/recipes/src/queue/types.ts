@@ -7,13 +7,22 @@ import type { Owner } from '../support/ownership/owner.ts'
 import type { QueueJobState } from './format/job-batch.ts'
 
 export type { QueueJobState } from './format/job-batch.ts'
-export type { QueueLimits, QueueRate } from './format/settings.ts'
+export type { QueueKeep, QueueLimits, QueueRate } from './format/settings.ts'
+
+/** How a queue's job is repeated. `attempts` counts the attempts that throw, and `crashes` those whose worker is lost. */
+export interface QueueRetryOptions extends RetryOptions {
+  /**
+   * The number of crashes in a row that fails the job, from 1 to 1,000. A worker that loses its session counts as crashed.
+   * Default: `attempts`, but at most 3.
+   */
+  readonly crashes?: number | undefined
+}
 
 /** Options of one job, and of the call that adds it. */
 export interface AddOptions extends Call {
   /**
    * Names the job, in at most 200 bytes. Nothing is added while a job with this id is waiting, delayed, running or
-   * kept. A failed job gives up its id, and stays under a generated one. Default: a generated id.
+   * kept. A failed job gives up its id, and is then listed under a generated one. Default: a generated id.
    */
   readonly id?: string | undefined
   /**
@@ -30,9 +39,9 @@ export interface AddOptions extends Call {
   readonly priority?: number | undefined
   /** The time before the job may start, in ms, up to ten years. Default: 0. */
   readonly delayMs?: number | undefined
-  /** The retries of this job. With `attempts: 1` it runs at most once. Default: `retry` of the worker. */
-  readonly retry?: RetryOptions | undefined
-  /** How long the job stays after it is done, with its result and its id, in ms, up to ten years. Default: 0. */
+  /** The retries of this job. With `{ attempts: 1 }` it runs at most once. Default: `retry` of the worker. */
+  readonly retry?: QueueRetryOptions | undefined
+  /** How long the job stays after it is done, with its result and its id, in ms, up to ten years. Default: `keep.ms` of the queue, or 0. */
   readonly keepMs?: number | undefined
 }
 
@@ -57,11 +66,16 @@ export interface AddAllError extends CoordinationError {
 }
 
 /** Options of `work`. */
-export interface WorkerOptions extends TimeLimits {
+export interface WorkerOptions<Data = unknown> extends TimeLimits {
   /** The maximum number of jobs that run at a time in this process, from 1 to 1,000. Default: 10. */
   readonly concurrency?: number | undefined
   /** The retries of jobs that were added without `retry`. Default: 15 attempts, over about 3 hours. */
-  readonly retry?: RetryOptions | undefined
+  readonly retry?: QueueRetryOptions | undefined
+  /**
+   * Runs once a job has failed for good, with the error of its last attempt, such as for a refund. It is stored, claimed and
+   * retried like the job, so it can run in any worker that has it. Default: none.
+   */
+  readonly onFailed?: ((job: QueueJob<Data>, error: RecordedError) => unknown) | undefined
 }
 
 /**
@@ -71,15 +85,15 @@ export interface WorkerOptions extends TimeLimits {
 export interface QueueJob<Data = unknown> extends Owner {
   /** The id that `add` has returned. */
   readonly id: string
-  /** The data of `add`, or of the last `update` in an earlier attempt. */
+  /** The data of `add`, or of the last `update`. */
   readonly data: Data
-  /** The number of this attempt, from 1. It stays the same after `later`, and after a deploy has moved the job. */
+  /** The number of this attempt, from 1. It stays the same after `later`, a deploy or a crash. `onFailed` counts its own. */
   readonly attempt: number
   /** When the job was first due: the time of `add` plus `delayMs`, by the leader's clock. */
   readonly plannedAt: Date
   /** Publishes a value of at most 1,024 bytes for `get` and `list`. It is stored within about a second. */
   readonly progress: (value: unknown) => void
-  /** Replaces the data for later attempts. Rejects if this attempt no longer owns the job. */
+  /** Replaces `data`, for this attempt and for later ones. Rejects if this attempt no longer owns the job. */
   update(this: void, data: Data): Promise<void>
   /** Returns an error to throw, which fails the job without a retry. */
   readonly fatal: (cause: unknown) => Error
@@ -143,6 +157,12 @@ export interface ClearOptions extends Call {
   readonly state: QueueJobState
 }
 
+/** Options of `delete` of a queue. */
+export interface QueueDeleteOptions extends Call {
+  /** Whether the queue's jobs are deleted with it, in any state. Default: false, so a queue that has jobs is refused. */
+  readonly dropJobs?: boolean | undefined
+}
+
 /** The number of a queue's jobs in each state, and how the queue is doing. */
 export interface QueueCounts {
   /** The jobs that are due, and have not started. */
@@ -153,7 +173,7 @@ export interface QueueCounts {
   readonly running: number
   /** The jobs that have no attempt left. */
   readonly failed: number
-  /** The finished jobs that `keepMs` keeps. */
+  /** The finished jobs that `keep` or `keepMs` keeps. */
   readonly done: number
   /** For how long the oldest waiting job has been due, in ms; `undefined` if none is waiting. */
   readonly oldestWaitingMs: number | undefined
@@ -188,4 +208,9 @@ export interface QueueControl<Data = unknown, Result = unknown> {
   pause(call?: Call): Promise<void>
   /** Ends a pause. */
   resume(call?: Call): Promise<void>
+  /**
+   * Deletes the queue with its stored options. Returns false if there is none. Rejects with `NOT_EMPTY` if it has a worker, or
+   * has jobs and `dropJobs` is not set. A later `add` or `work` creates it again.
+   */
+  delete(options?: QueueDeleteOptions): Promise<boolean>
 }

@@ -2,7 +2,7 @@
  * The time that recipes use. Only this file reads it from the platform; everything else takes a `Clock`, so
  * that tests can control the time.
  */
-import { forgetTimer, ownTimer } from '@conclave/runtime'
+import { forgetTimer, ownTimer, startTimeout as startRealTimeout } from '@conclave/runtime'
 
 // Captured at load time, because a test environment may replace the globals later.
 const { AbortController } = globalThis
@@ -43,12 +43,19 @@ export const systemClock: Clock = {
     if (performance.now() > block.explainsUntilMs) return undefined
     return `The likely cause is in this process: its event loop was just blocked, or short of CPU, for at least ${(block.ms / 1_000).toFixed(1)} s`
   },
-  async sleep(ms, signal) {
-    for (let left = ms; ; left -= maxTimerMs) {
-      await timer(Math.min(left, maxTimerMs), signal)
-      if (left <= maxTimerMs) return
-    }
-  },
+  sleep: (ms, signal) => sleepBy(startSystemTimer, ms, signal),
+}
+
+/** Like `systemClock`, but its sleeps also end while a test runner has faked the timers. */
+const unfakedClock: Clock = {
+  now: () => systemClock.now(),
+  monotonic: systemClock.monotonic,
+  sleep: (ms, signal) => sleepBy((...given) => startRealTimeout(globalThis, ...given), ms, signal),
+}
+
+/** Returns the clock for waits that must end without a tick of fake timers, such as those for the leader's time. */
+export function withRealTimers(clock: Clock): Clock {
+  return clock === systemClock ? unfakedClock : clock
 }
 
 /** A shared abort reason. Without a reason, each abort would allocate a `DOMException` with a stack trace. */
@@ -105,7 +112,16 @@ function noteLateness(dueMs: number): void {
   block = { ms, explainsUntilMs: nowMs + Math.max(5_000, nowMs - dueMs) }
 }
 
-function timer(ms: number, signal?: AbortSignal): Promise<void> {
+type StartTimer = typeof startSystemTimer
+
+async function sleepBy(start: StartTimer, ms: number, signal?: AbortSignal): Promise<void> {
+  for (let left = ms; ; left -= maxTimerMs) {
+    await timer(start, Math.min(left, maxTimerMs), signal)
+    if (left <= maxTimerMs) return
+  }
+}
+
+function timer(start: StartTimer, ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted()
     const abort = (): void => {
@@ -114,7 +130,7 @@ function timer(ms: number, signal?: AbortSignal): Promise<void> {
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors
       reject(signal?.reason)
     }
-    const cancel = startSystemTimer(ms, () => {
+    const cancel = start(ms, () => {
       signal?.removeEventListener('abort', abort)
       resolve()
     })

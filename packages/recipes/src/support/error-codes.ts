@@ -59,3 +59,8 @@ function isCoordinationError(error: unknown): error is CoordinationError {
 export function isRevoked(signal: LinkedSignal): boolean {
   return signal.aborted && signal.why === 'lost' && codeOf(signal.reason) === 'NO_NODE'
 }
+
+/** Returns true if a write was refused for a limit or a quota, so that one that adds less might be accepted. */
+export function isAboutSize(error: unknown): boolean {
+  return codeOf(error) === 'LIMIT_EXCEEDED' || codeOf(error) === 'QUOTA_EXCEEDED'
+}

@@ -6,7 +6,7 @@ export const stuckMs = 60_000
 /**
  * `failing`: its function throws, its last run was interrupted, or a map or limiter is full. `overdue`: a scheduled
  * time has not run. `stuck`: its function still runs a minute after its signal aborted, or calls have waited that long
- * for one holder.
+ * for one holder, or jobs for a slot of a queue's worker.
  */
 export type WorkProblem = 'failing' | 'overdue' | 'stuck'
 

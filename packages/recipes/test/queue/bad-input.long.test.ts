@@ -1,24 +1,12 @@
 import type { AddAllError, Queue } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { describe, expect, onTestFinished, test } from 'vitest'
-import { QueueLayout } from '../../src/queue/format/layout.ts'
-import { formatBatch, keepFailedMs } from '../../src/queue/format/job-batch.ts'
+import { describe, expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
+import { warningsOf } from './helpers.ts'
 
 /** Encodes to 200 bytes. */
 const data = 'x'.repeat(198)
 const jobsOf = (count: number) => Array.from({ length: count }, () => ({ data }))
-
-/** Collects the messages of the warnings with a code, until the test ends. */
-function warningsOf(code: string): string[] {
-  const messages: string[] = []
-  const listener = (warning: Error & { code?: string }): void => {
-    if (warning.code === code) messages.push(warning.message)
-  }
-  process.on('warning', listener)
-  onTestFinished(() => void process.off('warning', listener))
-  return messages
-}
 
 describe('a queue refuses', () => {
   test('each mistake with its value and its remedy, and stores nothing', async () => {
@@ -46,6 +34,12 @@ describe('a queue refuses', () => {
       [() => queue.work(bad(undefined)), 'BAD_ARGUMENT', /expected a function/],
       [() => queue.work(String, { concurrency: 0 }), 'BAD_OPTION', /concurrency is 0/],
       [() => queue.work(String, bad({ limiter: {} })), 'BAD_OPTION', /limiter/],
+      [() => queue.work(String, bad({ onFailed: 1 })), 'BAD_OPTION', /onFailed is 1.*function/],
+      [() => queue.work(String, bad({ maxStalledCount: 1 })), 'BAD_OPTION', /crashes/],
+      [() => queue.add(1, { retry: { attempts: 1, crashes: 0 } }), 'BAD_OPTION', /crashes is 0/],
+      [() => app.queue('r', bad({ keep: 5 })), 'BAD_OPTION', /keep is 5.*ms:/],
+      [() => app.queue('r', bad({ keep: { count: 5 } })), 'BAD_OPTION', /keep.ms/],
+      [() => queue.delete(bad({ force: true })), 'BAD_OPTION', /force/],
       [() => queue.get(bad(7)), 'BAD_ARGUMENT', /id for get\(\)/],
       [() => queue.list(bad({ state: 'active' })), 'BAD_OPTION', /'running'/],
       [() => queue.list({ after: 'x' }), 'BAD_OPTION', /next of the previous page/],
@@ -99,8 +93,8 @@ describe('a queue refuses', () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)
     await app.queue('q').add(1)
-    await (await app.session()).set('/shop/queues/q', '{"format":2}')
-    await expect(app.queue('q').add(2)).rejects.toThrow(/format 2 .*upgrade Conclave/)
+    await (await app.session()).set('/shop/queues/q', '{"format":3}')
+    await expect(app.queue('q').add(2)).rejects.toThrow(/format 3 .*upgrade Conclave/)
   })
 
   test('a second worker, and other options, in one app', async () => {
@@ -148,38 +142,9 @@ describe('a queue reports', () => {
       for (const name of ['paused', 'tended', 'forgotten']) await app.queue(name).addAll(jobsOf(2))
       await group.advance(70_000)
     }
-    await new Promise(setImmediate)
-    expect(warnings).toEqual([expect.stringMatching(/forgotten has no worker. 2 jobs .* 60 s/)])
-    await group.advance(100_000)
-  })
-
-  test('the failed jobs that it drops after 14 days', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const warnings = warningsOf('CONCLAVE_JOB_DROPPED')
-    const { app } = await memberOf(group)
-    const [queue, session] = [app.queue('q'), await app.session()]
-    await queue.pause()
-    const layout = new QueueLayout('/shop/queues/q')
-    const store = async (batch: string, id: string, leftMs: number): Promise<void> => {
-      const endedMs = group.clock.now() - keepFailedMs + leftMs
-      const error = { name: 'Error', message: 'no' }
-      const jobs = [{ at: 0, size: 1, id, state: 'failed' as const, endedMs, error }]
-      await session
-        .txn()
-        .create(layout.batch(batch), formatBatch({ priority: 0, bytes: 1, jobs }))
-        .create(layout.data(batch), Uint8Array.of(1))
-        .create(layout.id(id), `${batch}-0`)
-        .commit()
-    }
-    for (const [at, leftMs] of [1_000, 2_000, 3_000, 100_000].entries())
-      await store(String(at).padStart(20, '0'), 'abcd'[at]!, leftMs)
-    queue.work(() => undefined)
-    await group.advance(65_000)
-    await new Promise(setImmediate)
-    expect((await queue.list()).jobs.map(({ id }) => id)).toEqual(['d'])
-    expect(warnings).toEqual([
-      expect.stringMatching(/dropped 1 failed job\..* was a, with the error: no/),
-      expect.stringMatching(/dropped 2 failed jobs\..* was c/),
+    expect(await warnings()).toEqual([
+      expect.stringMatching(/forgotten has no worker. 2 jobs .* 60 s/),
     ])
+    await group.advance(100_000)
   })
 })

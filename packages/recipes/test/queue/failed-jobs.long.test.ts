@@ -2,18 +2,18 @@ import type { AddedJob, App, Queue } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test, vi } from 'vitest'
 import { QueueLink } from '../../src/queue/calls/queue-link.ts'
-import { QueueLayout } from '../../src/queue/format/layout.ts'
 import { read } from '../../src/queue/writing/readings.ts'
 import { memberOf } from '../members-of.ts'
+import { createInFormat1, layout } from './helpers.ts'
 
-const layout = new QueueLayout('/shop/queues/q')
 /** Encodes to 200 bytes. */
 const dataOf = (serial: number): string => String(serial).padEnd(198)
 const batchOfJobs = Array.from({ length: 32 }, (_, serial) => ({ data: dataOf(serial) }))
 
 async function dataZnodesOf(app: App): Promise<string[]> {
   const session = await app.session()
-  const buckets = layout.buckets.map((bucket) => bucket.replace('/jobs/', '/data/'))
+  const folder = `${layout.root}/data`
+  const buckets = (await session.children(folder)).map((name) => `${folder}/${name}`)
   return (await Promise.all(buckets.map((bucket) => session.children(bucket)))).flat()
 }
 
@@ -105,6 +105,8 @@ test('a compaction that is refused holds up no job, and is repeated', async () =
 test('a compaction that is refused fails no call of its transaction', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
+  // With all its buckets, an add needs exactly two znodes.
+  await createInFormat1(app)
   const [queue, session] = [app.queue<string>('q'), await app.session()]
   await queue.pause()
   await queue.addAll(batchOfJobs)

@@ -3,6 +3,7 @@ import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 import { QueueLayout } from '../../src/queue/format/layout.ts'
 import { memberOf } from '../members-of.ts'
+import { createInFormat1 } from './helpers.ts'
 
 const root = '/shop/queues/q'
 const batch = '0hqk3x9a000abcdef012'
@@ -22,7 +23,7 @@ test('a queue of format 1 is read, and its jobs continue', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   const [queue, session, nowMs] = [app.queue('q'), await app.session(), group.clock.now()]
-  await queue.pause()
+  await createInFormat1(app)
   const jobs = [
     '{"at":0,"size":1,"id":"order-7","key":"k","state":"running","worker":"gone","attempts":1,"dataBytes":1}',
     '{"at":1,"size":1,"key":"k","delayMs":1000,"retry":{"attempts":2,"backoffMs":1,"maxBackoffMs":1}}',
@@ -49,7 +50,7 @@ test('a queue of format 1 is read, and its jobs continue', async () => {
   expect(seen).toEqual([])
   await group.advance(2_000)
   expect(seen).toEqual([
-    [20, 2],
+    [20, 1],
     [11, 1],
   ])
   expect(await queue.counts()).toMatchObject({ failed: 1, done: 0, running: 0, maxBytes: 9_000 })
@@ -59,7 +60,7 @@ test('a compacted batch of format 1 is read, and its job can be retried', async 
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   const [queue, session] = [app.queue('q'), await app.session()]
-  await queue.pause()
+  await createInFormat1(app)
   const job = `{"at":7,"size":1,"state":"failed","endedMs":${group.clock.now()},"dataBytes":1}`
   await session
     .txn()
@@ -69,4 +70,41 @@ test('a compacted batch of format 1 is read, and its job can be retried', async 
 
   expect(await queue.retry(`${batch}-7`)).toBe(true)
   expect(await queue.get(`${batch}-7`)).toMatchObject({ state: 'waiting', data: 17 })
+})
+
+test('a queue of format 2 is read, with its history, its hooks and its stopped workers', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const [queue, session, nowMs] = [app.queue('q'), await app.session(), group.clock.now()]
+  await queue.pause()
+  const failure = `"state":"failed","attempts":2,"endedMs":${nowMs},"error":{"name":"Error","message":"no"}`
+  const jobs = [
+    '{"at":0,"size":1,"state":"running","worker":"w","attempts":1,"gone":{"worker":"w","sinceMs":0}}',
+    `{"at":1,"size":1,"formerId":"order-6",${failure},"hook":"due","dueMs":0,"hookAttempts":1}`,
+    `{"at":2,"size":1,${failure},"hook":"done","expiryMs":${nowMs + 5_000}}`,
+    '{"at":3,"size":1,"id":"order-7","state":"running","worker":"w","attempts":1,"fate":"removed","keepsId":true}',
+  ]
+  const text = `{"format":1,"priority":0,"bytes":4,"jobs":[${jobs.join()}]}`
+  await session.set(
+    root,
+    '{"format":2,"maxBytes":9000,"keep":{"ms":9000},"isPaused":false,"lifted":["rate"]}',
+  )
+  await session.create(layout.batch(batch), text, { parents: true })
+  await session.create(layout.data(batch), Uint8Array.of(10, 11, 12, 13), { parents: true })
+  await session.create(layout.id('order-7'), `${batch}-3`, { parents: true })
+
+  const seen: unknown[] = []
+  queue.work(({ data, attempt }) => void seen.push([data, attempt]), {
+    onFailed: ({ id, attempt }, { message }) => seen.push([id, attempt, message]),
+  })
+  await group.advance(6_000)
+  expect(seen).toHaveLength(2)
+  expect(seen).toEqual(
+    expect.arrayContaining([
+      [10, 1],
+      ['order-6', 2, 'no'],
+    ]),
+  )
+  expect(await queue.counts()).toMatchObject({ failed: 1, done: 1, running: 0 })
+  expect(await session.exists(layout.id('order-7'))).toBeUndefined()
 })

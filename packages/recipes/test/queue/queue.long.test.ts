@@ -3,9 +3,7 @@ import type { QueueJob } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
-
-const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at)
-const none = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 }
+import { none, range } from './helpers.ts'
 
 describe('a queue', () => {
   test('spreads its jobs over the workers, runs each once, and leaves nothing behind', async () => {
@@ -31,8 +29,9 @@ describe('a queue', () => {
     expect(peaks).toEqual([3, 3])
     expect(await queue.counts()).toMatchObject({ ...none, workers: 2, bytes: 0 })
     const session = await app.session()
+    await group.advance(60_000)
     for (const folder of ['jobs', 'data', 'ids'])
-      expect(await session.countDescendants(`/shop/queues/q/${folder}`)).toBe(64)
+      expect(await session.countDescendants(`/shop/queues/q/${folder}`)).toBe(0)
     expect(errors).toEqual([])
   })
 
@@ -129,7 +128,7 @@ describe('a queue', () => {
     expect(await queue.get(id)).toMatchObject({ state: 'failed', error: { name: 'RangeError' } })
     expect(errors).toEqual([new RangeError('no')])
     await queue.remove(id)
-    expect(await (await app.session()).countDescendants('/shop/queues/q/data')).toBe(64)
+    expect(await (await app.session()).countDescendants('/shop/queues/q/data')).toBe(1)
   })
 
   test('shows the progress of a running job, and aborts one that is removed', async () => {
@@ -331,8 +330,8 @@ describe('the limits of a queue', () => {
     await (await memberOf(group)).app.queue('q').addAll(range(40).map((data) => ({ data })))
     await group.advance(7_500)
     expect(starts).toHaveLength(40)
-    // A function starts a little after the leader has timed its claim.
-    for (const [at, ms] of starts.slice(5).entries()) expect(ms - starts[at]!).toBeGreaterThan(990)
+    for (const [at, ms] of starts.slice(5).entries())
+      expect(ms - starts[at]!).toBeGreaterThanOrEqual(1_000)
   })
 })
 

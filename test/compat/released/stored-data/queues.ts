@@ -122,7 +122,7 @@ export const queueSamples = {
       await eventually(() => ran[1])
       await worker.stop()
       assert.deepEqual(ran, [
-        ['half of the first', 2],
+        ['half of the first', 1],
         ['next', 1],
       ])
     },

@@ -102,3 +102,26 @@ test('failed jobs are listed, and run again after retry', async () => {
   expect([jobs.length, callCount]).toEqual([1, 2])
   expect(await mails.counts()).toMatchObject({ failed: 0, waiting: 0 })
 })
+
+test('onFailed gets the job that has failed, and keep has the job that is done', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await joinOne(group)
+  const mails = app.queue<Mail>('mails')
+  const flagged: string[][] = []
+  const send = ({ to }: Mail, signal: AbortSignal): unknown =>
+    signal.aborted || Promise.reject(new Error(`no ${to}`))
+  const flagAddress = (...given: string[]): unknown => flagged.push(given)
+
+  mails.work(({ data, signal }) => send(data, signal), {
+    onFailed: ({ data }, error) => flagAddress(data.to, error.message),
+  })
+
+  const invoices = app.queue('invoices', { keep: { ms: 86_400_000, count: 5_000 } })
+
+  invoices.work(() => 'paid')
+  await mails.add(mailAbout('Welcome'), { retry: { attempts: 1 } })
+  const { id } = await invoices.add(7)
+  await group.advance(100)
+  expect(flagged).toEqual([['ada@example.com', 'no ada@example.com']])
+  expect(await invoices.get(id)).toMatchObject({ state: 'done', result: 'paid' })
+})

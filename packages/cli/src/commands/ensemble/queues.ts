@@ -1,4 +1,4 @@
-/** `conclave queues`: counts and lists the jobs of work queues, retries and removes them, and pauses a queue. */
+/** `conclave queues`: counts and lists the jobs of work queues, retries and removes them, and pauses or deletes a queue. */
 import type { ListedJob, Overview, QueueControl, QueueState } from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
@@ -24,6 +24,7 @@ const queueFlags = {
     value: 'STATE',
     about: `with list or clear: only the jobs that are ${states.join(', ')}`,
   },
+  'drop-jobs': { about: 'with delete: deletes the jobs of the queue too' },
 } as const
 
 type QueuesInvocation = Invocation<typeof queueFlags>
@@ -38,6 +39,7 @@ const verbs = new Map<string, readonly [form: string, run: Run]>([
   ['clear', ['clear QUEUE', clear]],
   ['pause', ['pause QUEUE', changeQueue('pause', 'paused')]],
   ['resume', ['resume QUEUE', changeQueue('resume', 'resumed')]],
+  ['delete', ['delete QUEUE', deleteQueue]],
 ])
 const queueKind = { what: 'queue', command: 'queues', listOf: (found: Overview) => found.queues }
 const jobsPerPage = 1_000
@@ -45,13 +47,14 @@ const retriesAtOnce = 100
 
 export const queues = defineCommand({
   name: 'queues',
-  about: 'Lists work queues or their jobs, retries or removes jobs, or pauses a queue',
-  form: '[list|get|retry|retry-all|remove|clear|pause|resume] [QUEUE] [ID]',
+  about: 'Lists work queues or their jobs, retries or removes jobs, or pauses or deletes a queue',
+  form: '[list|get|retry|retry-all|remove|clear|pause|resume|delete] [QUEUE] [ID]',
   flags: queueFlags,
   details: `Without a verb, it counts the jobs of the queues below a path, those in trouble first. QUEUE is the path of a queue, or
 its name if no other queue has it. list shows jobs with their errors; only get shows a job's data.
 retry gives a failed job all its attempts again, or makes a delayed one due. remove also aborts a job that is running.
 retry-all retries every failed job, and clear removes every job in the state that --state names.
+delete refuses a queue that has a worker, and without --drop-jobs one that has jobs.
 The exit code of get, retry and remove is 1 if there is no such job.`,
   examples: [
     'queues',
@@ -77,6 +80,8 @@ The exit code of get, retry and remove is 1 if there is no such job.`,
       throw new UsageError(
         '--state goes only with queues list and clear; retry-all retries all failed jobs',
       )
+    if (flags['drop-jobs'] && first !== 'delete')
+      throw new UsageError('--drop-jobs goes only with queues delete')
     if (values.length > 0 && values.length !== form.split(' ').length)
       throw new UsageError(`write queues ${form}`)
     if (run === undefined) return listQueues(invocation, pathFrom(first))
@@ -235,6 +240,16 @@ function changeQueue(method: 'pause' | 'resume', result: string): Run {
     await screen.write(isJson ? jsonLine({ path, result }) : `${result} ${onOneLine(path)}\n`)
     return undefined
   }
+}
+
+async function deleteQueue(invocation: QueuesInvocation, path: string): Promise<undefined> {
+  const { limits, flags, screen, isJson } = invocation
+  const queue = await controlOf(invocation, path, 'write')
+  await queue.delete({ ...limits, dropJobs: flags['drop-jobs'] })
+  await screen.write(
+    isJson ? jsonLine({ path, result: 'deleted' }) : `deleted ${onOneLine(path)}\n`,
+  )
+  return undefined
 }
 
 /** The znodes that a write creates get the ACL of the queue. */

@@ -18,13 +18,15 @@ import type { QueueLink } from './queue-link.ts'
 import { resultOf } from './result.ts'
 import type { AddAllError, AddedJob, AddOptions, NewJob } from '../types.ts'
 import { refuseBullMqOptions, refuseJobName } from '../bullmq-habits.ts'
-import { addJobs, type PlacedJob } from '../writing/changes.ts'
+import { addJobs, releaseResult, type PlacedJob } from '../writing/changes.ts'
 import { transactionLimits } from '../writing/writer.ts'
-import { asPendingWrite } from '../../support/calls/binding.ts'
+import { asPendingWrite, housekeeping } from '../../support/calls/binding.ts'
 
 const addKeys = [...jobKeys, ...callKeys]
 const newJobKeys = ['data', ...jobKeys]
 const noOptions: AddOptions = {}
+/** From this size on, a result that `run` has returned is worth a write that deletes it at once. */
+const largeResultBytes = 8_192
 
 export class Producer {
   readonly #link: QueueLink
@@ -59,8 +61,16 @@ export class Producer {
     const call = { signal: options?.signal, timeoutMs: options?.timeoutMs }
     const limits = remainingLimits(call, sessions.clock)
     const added = await this.#addOne(what, { ...job, terms }, call)
+    const onRead = (bytes: number): void => {
+      // Several calls can wait for a job that has an id.
+      if (bytes < largeResultBytes || terms.id !== undefined) return
+      // If this fails, the result stays for its minute.
+      housekeeping(async () => link.submit(what, releaseResult(added.place), undefined)).catch(
+        () => undefined,
+      )
+    }
     return sessions.during(what, limits(), (signal) => {
-      const result = readIn(link, signal, (reading) => resultOf(reading, this.#what, added))
+      const result = readIn(link, signal, (reading) => resultOf(reading, this.#what, added, onRead))
       return orAborted(result, signal).catch((error: unknown) => {
         if (!signal.aborted) throw error
         const cause: unknown = signal.reason

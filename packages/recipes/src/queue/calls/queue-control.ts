@@ -1,28 +1,41 @@
 /** Implements `QueueControl`, for apps and for operators' tools. */
-import type { Call } from '@conclave/core'
+import { CoordinationError, type Call } from '@conclave/core'
 import {
   badOption,
   callKeys,
   checkCallOptions,
+  flagOption,
   integerOption,
   withCaller,
   wordOption,
 } from '@conclave/runtime'
 import { orAborted } from '../../support/abort-signals.ts'
 import { remainingLimits } from '../../support/calls/deadline.ts'
+import { scanned } from '../../support/calls/scanned.ts'
 import { inSession } from '../../support/calls/sessions.ts'
+import { isConflict, retry } from '../../support/writes/retry.ts'
 import { orUnknown } from '../../support/writes/unknown-outcome.ts'
 import { checkId, jobStates } from '../arguments.ts'
 import { parsePlace } from '../format/layout.ts'
+import { isSetUp, parseSettings } from '../format/settings.ts'
 import { stateOf } from '../format/job-batch.ts'
 import type { QueueLink } from './queue-link.ts'
 import { countJobsBy } from '../reading/inspection.ts'
-import { getJob, listJobs, batchesInOrder, type Reading } from '../reading/jobs.ts'
-import type { ClearOptions, QueueControl, StoredJob } from '../types.ts'
-import { clearBatch, removeJob, retryJob, type Change } from '../writing/changes.ts'
+import { forEachBatch } from '../reading/batches.ts'
+import { getJob, type Reading } from '../reading/jobs.ts'
+import type {
+  ClearOptions,
+  QueueControl,
+  QueueDeleteOptions,
+  QueueJobState,
+  StoredJob,
+} from '../types.ts'
+import { clearBatch, purgeBatch, removeJob, retryJob, type Change } from '../writing/changes.ts'
 import { asPendingWrite } from '../../support/calls/binding.ts'
 
 const batchesPerClear = 128
+/** `delete` gives up if other processes keep using the queue. */
+const maxDeleteRounds = 10
 const limitBounds = { min: 1, max: 1_000, what: 'a number of jobs' }
 
 export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Result> {
@@ -48,7 +61,7 @@ export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Res
     asPendingWrite(sessions.pendingWrites, () =>
       sessions.writing(`${method}() of ${what}`, call, (signal) =>
         inSession(sessions, signal, (session) =>
-          orUnknown(`${method}() of ${what}`, state.change(session, { isPaused }, signal), signal),
+          orUnknown(`${method}() of ${what}`, state.setPaused(session, isPaused, signal), signal),
         ),
       ),
     )
@@ -69,17 +82,21 @@ export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Res
         after: place,
         limit: integerOption(limit, 'limit', limitBounds),
       }
-      return read('list', { signal, timeoutMs }, (reading) => listJobs(reading, page))
+      return read('list', { signal, timeoutMs }, (reading) => link.pages.list(reading, page))
     },
     counts: (call) =>
       read('counts', call, ({ session, clock, nowMs, signal }) =>
         countJobsBy(clock, session, layout, nowMs, { read: 'linearizable', signal }),
       ),
     retry: (id, call) => change('retry', id, call, retryJob),
-    remove: (id, call) => change('remove', id, call, removeJob),
+    remove(id, call) {
+      link.writer.unanswered.forget(id)
+      return change('remove', id, call, removeJob)
+    },
     clear: (options) => asPendingWrite(sessions.pendingWrites, () => clear(link, options)),
     pause: setPaused('pause', true),
     resume: setPaused('resume', false),
+    delete: (options) => asPendingWrite(sessions.pendingWrites, () => deleteQueue(link, options)),
   }
 }
 
@@ -109,20 +126,119 @@ async function clear(link: QueueLink, options: ClearOptions): Promise<number> {
     { signal: options.signal, timeoutMs: options.timeoutMs },
     sessions.clock,
   )
-  const names = await sessions.reading(what, limits(), (signal) =>
+  const { names } = await findBatches(link, what, limits(), (one) => one === state)
+  const counts = await changeEach(link, what, limits, names, (name) => clearBatch(name, state))
+  return counts.reduce((sum, count) => sum + count, 0)
+}
+
+async function deleteQueue(link: QueueLink, options: QueueDeleteOptions = {}): Promise<boolean> {
+  const { state } = link
+  const { sessions } = state.host
+  const what = `delete() of ${state.what}`
+  const given = checkCallOptions(options, ['dropJobs', ...callKeys])
+  const dropsJobs = flagOption(given['dropJobs'], 'dropJobs')
+  const limits = remainingLimits(
+    { signal: options.signal, timeoutMs: options.timeoutMs },
+    sessions.clock,
+  )
+  const refusal = (reason: string): CoordinationError =>
+    new CoordinationError('NOT_EMPTY', `${what} was refused: ${reason}`)
+  for (let round = 0; round < maxDeleteRounds; round += 1) {
+    const [root, workers] = await sessions.reading(what, limits(), (signal) =>
+      readIn(
+        link,
+        signal,
+        async ({ session, layout }) =>
+          [
+            await session.find(layout.root, { read: 'linearizable', signal }),
+            await session.exists(layout.workers, { signal }),
+          ] as const,
+      ),
+    )
+    if (!isSetUp(root)) return round > 0
+    // Refuses a later format.
+    parseSettings(root.data, state.layout.root)
+    const workerCount = workers?.numChildren ?? 0
+    if (workerCount > 0)
+      throw refusal(
+        `it has ${workerCount === 1 ? 'a worker' : `${workerCount} workers`}, which would create it again; stop() them first`,
+      )
+    const { names, jobCount } = await findBatches(link, what, limits(), () => true)
+    if (jobCount > 0 && !dropsJobs)
+      throw refusal(
+        `it has ${jobCount === 1 ? '1 job' : `${jobCount} jobs`}; let them finish, or pass dropJobs: true, or --drop-jobs to the command`,
+      )
+    await changeEach(link, what, limits, names, (name) => purgeBatch(name, dropsJobs))
+    const isDeleted = await sessions.writing(what, limits(), (signal) =>
+      orUnknown(
+        what,
+        readIn(link, signal, (reading) =>
+          retry(state.dependenciesIn(reading.session), () => deleteIfEmpty(reading), { signal }),
+        ),
+        signal,
+      ),
+    )
+    if (isDeleted) return true
+  }
+  throw refusal('other processes keep adding jobs; stop them first')
+}
+
+/** Deletes all znodes of a queue in one transaction. Returns false if it has a job or a worker, or gets one meanwhile. */
+async function deleteIfEmpty({ session, layout, signal }: Reading): Promise<boolean> {
+  const znodes = await scanned(session, layout.root, 'subtree', { read: 'linearizable', signal })
+  const paths = znodes.map(({ path }) => path).sort((a, b) => b.length - a.length)
+  const isInUse = (path: string): boolean =>
+    path.startsWith(`${layout.workers}/`) ||
+    (path.startsWith(`${layout.jobs}/`) && layout.batchAt(path) !== undefined)
+  if (paths.some(isInUse)) return false
+  if (paths.length === 0) return true
+  const txn = session.txn()
+  for (const path of paths) txn.delete(path)
+  try {
+    await txn.commit({ signal })
+    return true
+  } catch (error) {
+    if (isConflict(error)) return false
+    throw error
+  }
+}
+
+/** Returns the batches that have a job in a wanted state, and the number of such jobs that calls show. */
+function findBatches(
+  link: QueueLink,
+  what: string,
+  call: Call,
+  isWanted: (state: QueueJobState | undefined) => boolean,
+): Promise<{ names: string[]; jobCount: number }> {
+  return link.state.host.sessions.reading(what, call, (signal) =>
     readIn(link, signal, async (reading) => {
-      const found: string[] = []
-      for await (const batches of batchesInOrder(reading, ''))
-        for (const { name, jobs, createdMs } of batches)
-          if (jobs.some((job) => stateOf(job, createdMs, reading.nowMs) === state)) found.push(name)
+      const found = { names: [] as string[], jobCount: 0 }
+      await reading.session.sync({ signal })
+      await forEachBatch(reading.session, reading.layout, reading, ({ name, jobs, createdMs }) => {
+        const states = jobs.map((job) => stateOf(job, createdMs, reading.nowMs)).filter(isWanted)
+        if (states.length > 0) found.names.push(name)
+        found.jobCount += states.filter((state) => state !== undefined).length
+      })
+      found.names.sort()
       return found
     }),
   )
-  let count = 0
+}
+
+/** Submits a change for each batch, some at a time. */
+async function changeEach<Result>(
+  link: QueueLink,
+  what: string,
+  limits: () => Call,
+  names: readonly string[],
+  changeOf: (name: string) => Change<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
   for (let at = 0; at < names.length; at += batchesPerClear) {
     const some = names.slice(at, at + batchesPerClear)
-    const counts = some.map((name) => link.submit(what, clearBatch(name, state), limits()))
-    for (const one of await Promise.all(counts)) count += one
+    results.push(
+      ...(await Promise.all(some.map(async (name) => link.submit(what, changeOf(name), limits())))),
+    )
   }
-  return count
+  return results
 }

@@ -1,25 +1,29 @@
 /** Connects the calls of one queue to its writer. All queues of an app share one write queue, with a lane for each. */
 import type { Call } from '@conclave/core'
-import { codeOf } from '../../support/error-codes.ts'
 import { WriteQueue } from '../../support/writes/write-queue.ts'
 import { NoWorkerWarning } from './no-worker-warning.ts'
 import { QueueState, type QueueHost } from '../queue-state.ts'
+import { Pages } from '../reading/pages.ts'
+import { LingeringJobs } from '../working/lingering-jobs.ts'
+import { StartPacer } from '../working/start-pacer.ts'
 import type { Change } from '../writing/changes.ts'
 import { QueueWriter } from '../writing/writer.ts'
 
 /** Long enough for a failover. */
 const defaultTimeoutMs = 10_000
-const busyMs = 20
-const unlimited = { timeoutMs: Infinity }
-const nothing: Change<undefined> = { bytes: 0, apply: () => undefined }
 
 export class QueueLink {
   readonly state: QueueState
   readonly writer: QueueWriter
   readonly noWorkerWarning: NoWorkerWarning
+  readonly pages = new Pages()
+  readonly lingering = new LingeringJobs()
+  /** Shared by all queues of the app. */
+  readonly pacer: StartPacer
   readonly #writes: WriteQueue<Change, unknown>
 
-  constructor(state: QueueState, writes: WriteQueue<Change, unknown>) {
+  constructor(state: QueueState, writes: WriteQueue<Change, unknown>, pacer: StartPacer) {
+    this.pacer = pacer
     this.state = state
     this.writer = new QueueWriter(state)
     this.noWorkerWarning = new NoWorkerWarning(state)
@@ -37,30 +41,22 @@ export class QueueLink {
     return this.#writes.submit(root, what, change, change.bytes, call) as Promise<Result>
   }
 
-  /** Resolves after a transaction that begins after this call, and in which the workers have had a plan. */
-  async requestWrite(): Promise<void> {
-    const { what, layout, host } = this.state
-    for (;;) {
-      try {
-        await this.#writes.submit(layout.root, `the worker of ${what}`, nothing, 'free', unlimited)
-        return
-      } catch (error) {
-        // A burst of adds has filled the write queue, and will drain.
-        if (codeOf(error) !== 'BUSY') throw error
-      }
-      await host.sessions.clock.sleep(busyMs, host.sessions.drained.signal)
-    }
+  /** Lets the writer ask the workers for their plans. Resolves after its next pass. */
+  wake(): Promise<void> {
+    return this.#writes.lane(this.state.layout.root).wake()
   }
 }
 
 /** The queues that an app has used. Each takes a few KB, and stays until the app is gone. */
 export class QueueLinks {
   readonly #host: QueueHost
+  readonly #pacer: StartPacer
   readonly #links = new Map<string, QueueLink>()
   readonly #writes: WriteQueue<Change, unknown>
 
   constructor(host: QueueHost) {
     this.#host = host
+    this.#pacer = new StartPacer(host.sessions.clock)
     this.#writes = new WriteQueue(host.sessions, {
       name: 'changes of queues',
       writerOf: (path) => (this.#links.get(path) as QueueLink).writer,
@@ -72,7 +68,8 @@ export class QueueLinks {
 
   of(name: string, path: string): QueueLink {
     const link =
-      this.#links.get(path) ?? new QueueLink(new QueueState(this.#host, name, path), this.#writes)
+      this.#links.get(path) ??
+      new QueueLink(new QueueState(this.#host, name, path), this.#writes, this.#pacer)
     this.#links.set(path, link)
     return link
   }

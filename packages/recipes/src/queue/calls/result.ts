@@ -8,8 +8,13 @@ import { jobFailedError } from '../job-failed.ts'
 import type { PlacedJob } from '../writing/changes.ts'
 import { jobIn, locateJob, type LocatedJob, type Reading } from '../reading/jobs.ts'
 
-/** Follows the job, and then those that replace it. `what` names the queue. */
-export async function resultOf(reading: Reading, what: string, added: PlacedJob): Promise<unknown> {
+/** Follows the job, and then those that replace it. `what` names the queue, and `onRead` gets the size of the result. */
+export async function resultOf(
+  reading: Reading,
+  what: string,
+  added: PlacedJob,
+  onRead: (bytes: number) => void,
+): Promise<unknown> {
   const { session, layout, signal } = reading
   const { id } = added
   for (let { place } = added; ;) {
@@ -25,9 +30,13 @@ export async function resultOf(reading: Reading, what: string, added: PlacedJob)
       }
       if (job.resultBytes === undefined) return undefined
       const result = await session.find(layout.attachment(place, 'result'), { signal })
-      if (result !== undefined) return unpackValue(result.data)
+      if (result !== undefined) {
+        onRead(result.data.length)
+        return unpackValue(result.data)
+      }
     }
-    const successor = await locateJob(reading, id)
+    // A job that takes the id of a removed one has nothing to do with this call.
+    const successor = job?.fate === 'removed' ? undefined : await locateJob(reading, id)
     if (successor === undefined || formatPlace(successor.place) === formatPlace(place)) {
       const message = `job ${id} of ${what} is gone: it was removed, or its result was kept for less time than this process took to read it; call run() again`
       throw new CoordinationError('NO_NODE', message)
@@ -36,7 +45,7 @@ export async function resultOf(reading: Reading, what: string, added: PlacedJob)
   }
 }
 
-/** Waits until a job is finished, and returns it. Returns `undefined` once it is gone, removed or replaced. */
+/** Waits until a job is finished, removed or replaced, and returns it. Returns `undefined` once it is gone. */
 async function whenOver(reading: Reading, place: JobPlace): Promise<LocatedJob | undefined> {
   const { session, layout, signal } = reading
   const changes = session.watch(layout.batch(place.batch), { signal, highWaterMark: 1 })
@@ -44,8 +53,7 @@ async function whenOver(reading: Reading, place: JobPlace): Promise<LocatedJob |
     await session.sync({ signal })
     for (;;) {
       const found = await jobIn(reading, place)
-      if (found === undefined || found.job.fate !== undefined) return undefined
-      if (isFinished(found.job)) return found
+      if (found === undefined || found.job.fate !== undefined || isFinished(found.job)) return found
       if ((await changes.next()).done !== true) continue
       signal.throwIfAborted()
       throw session.alive.reason ?? new CoordinationError('SESSION_CLOSED', 'the session is closed')

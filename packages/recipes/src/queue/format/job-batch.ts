@@ -4,35 +4,43 @@
  */
 import type { ReadResult } from '@conclave/core'
 import type { RecordedError } from '../../jobs/runs/run-record.ts'
+import { formatPlace, type JobPlace } from './layout.ts'
 import { format, parseStored } from './stored-json.ts'
 
 /** A batch takes no further job once it has this many, or its data would exceed this size. */
 export const batchLimits = { jobCount: 32, dataBytes: 8_192 }
 /** What a job counts against `maxBytes`, beside its values: about the memory of its znodes if it is alone in them. */
 export const jobOverheadBytes = 600
+/** After this time, a failed job gives way to new ones. One that `onFailed` has handled is deleted, unless `keep` says otherwise. */
 export const keepFailedMs = 14 * 24 * 3_600_000
 /** How long the result of an awaited job is stored, so that `run` can read it after a lost session. */
 const keepAwaitedMs = 60_000
+/** For this long, that result does not even give way in a full queue. */
+const unreadMs = 5_000
 
 /**
  * - `waiting`: it is due, and waits for a worker, a limit, or an earlier job of its key.
  * - `delayed`: it waits for its `delayMs`, a retry, or the time of `later`.
  * - `running`: a worker has claimed it.
- * - `failed`: it has no attempt left, and stays for 14 days.
+ * - `failed`: it has no attempt left.
  * - `done`: it has finished, and stays for its `keepMs`.
  */
 export type QueueJobState = 'waiting' | 'delayed' | 'running' | 'failed' | 'done'
 
-/** `RetryOptions` with their defaults. */
+/** `QueueRetryOptions` with their defaults. */
 export interface RetryRules {
   readonly attempts: number
   readonly backoffMs: number
   readonly maxBackoffMs: number
+  /** `crashLimitOf` has its default. */
+  readonly crashes?: number | undefined
 }
 
 /** What `add` says about a job. */
 export interface JobTerms {
   readonly id?: string | undefined
+  /** The id that the job had until a new job took it. Its function still gets this one. */
+  readonly formerId?: string | undefined
   readonly key?: string | undefined
   /** Counts from the creation of the batch, so that a producer needs no clock. */
   readonly delayMs?: number | undefined
@@ -54,10 +62,23 @@ export interface Job extends JobTerms {
   /** The worker of the last claim, until that reports an end. It outlasts a crash, so that a late end still counts. */
   readonly worker?: string | undefined
   readonly attempts?: number | undefined
-  /** True while the running attempt is the last that its worker allows. */
+  /** True while a crash of its worker would fail the job. */
   readonly isLast?: true | undefined
-  /** The number of attempts whose worker has vanished. */
+  /** The number of its workers that have crashed in a row. */
   readonly deaths?: number | undefined
+  /**
+   * Since when the worker of a claim has been gone; 0 if it has said that it is stopping. It names that worker, because a
+   * claim of 0.12.0 leaves the field as it is.
+   */
+  readonly gone?: { readonly worker: string; readonly sinceMs: number } | undefined
+  /**
+   * The state of `onFailed` for a failed job. The hook is claimed like a job, with the same fields, except that it counts
+   * its own attempts. `state` stays `failed` meanwhile, so a process of 0.12.0 leaves the job alone.
+   */
+  readonly hook?: 'due' | 'running' | 'done' | 'failed' | undefined
+  readonly hookAttempts?: number | undefined
+  /** When a failed job whose hook is done is deleted. */
+  readonly expiryMs?: number | undefined
   /** Overrides `delayMs`, for a retry. */
   readonly dueMs?: number | undefined
   readonly endedMs?: number | undefined
@@ -67,8 +88,16 @@ export interface Job extends JobTerms {
   /** The sizes of its attachments, if it has them. */
   readonly dataBytes?: number | undefined
   readonly resultBytes?: number | undefined
-  /** Set for a running job that is deleted when its attempt ends. It no longer holds its id. */
+  /** Set for a running job that is deleted when its attempt ends. */
   readonly fate?: 'replaced' | 'removed' | undefined
+  /** True if it holds its id despite its `fate`, so that a new job with that id finds it, and waits. Needs format 2. */
+  readonly keepsId?: true | undefined
+}
+
+/** A job with its place. */
+export interface JobRecord {
+  readonly place: JobPlace
+  readonly job: Job
 }
 
 /** What the znode of a batch holds. */
@@ -107,7 +136,32 @@ export function jobAt(jobs: readonly Job[] | undefined, at: number): Job | undef
 
 /** Returns true if the znode of an id points to this job. */
 export function holdsId(job: Job | undefined): job is Job & { readonly id: string } {
-  return job?.id !== undefined && job.fate === undefined
+  return job?.id !== undefined && (job.fate === undefined || job.keepsId === true)
+}
+
+/** Returns the id by which calls find a job. */
+export function idOf({ job, place }: JobRecord): string {
+  return holdsId(job) ? job.id : formatPlace(place)
+}
+
+/** Returns true if a job waits for a worker, or its hook does. */
+export function isClaimable({ state, hook }: Job): boolean {
+  return state === undefined || hook === 'due'
+}
+
+/** Returns true if a worker has claimed the job, or its hook. */
+export function isClaimed({ state, hook }: Job): boolean {
+  return state === 'running' || hook === 'running'
+}
+
+/** Returns the number of the last attempt of a job, or of its hook. */
+export function attemptOf({ hook, attempts = 0, hookAttempts = 0 }: Job): number {
+  return hook === undefined ? attempts : hookAttempts
+}
+
+/** Returns since when the worker of a claimed job has been gone, if that is stored. */
+export function goneMsOf({ gone, worker }: Job): number | undefined {
+  return gone?.worker === worker ? gone?.sinceMs : undefined
 }
 
 export function isFinished({ state }: Job): boolean {
@@ -115,7 +169,7 @@ export function isFinished({ state }: Job): boolean {
 }
 
 /**
- * Returns true if a batch stays only for failed jobs, which can be 14 days, and the data of the jobs that have gone
+ * Returns true if a batch stays only for failed jobs, which can last long, and the data of the jobs that have gone
  * takes more room than a znode for each of the rest would.
  */
 export function isSparse({ jobs, bytes }: BatchContent): boolean {
@@ -134,28 +188,41 @@ export function isDelayed(job: Job, createdMs: number, nowMs: number): boolean {
   return (job.dueMs ?? job.delayMs) !== undefined && dueMsOf(job, createdMs) > nowMs
 }
 
-/** Returns when a finished job is deleted; `Infinity` for another. */
-export function expiryOf({ state, endedMs = Infinity, keepMs = 0, isAwaited }: Job): number {
-  if (state === 'failed') return endedMs + keepFailedMs
+/** Returns true for *history*: a job that is done, or has failed and was handled by `onFailed`. */
+export function isHistory({ state, hook }: Job): boolean {
+  return state === 'done' || hook === 'done'
+}
+
+/** Returns when history is deleted; `Infinity` for another job. */
+export function expiryOf({ state, endedMs = 0, keepMs = 0, isAwaited, expiryMs }: Job): number {
+  if (state !== 'done') return expiryMs ?? Infinity
   return endedMs + Math.max(keepMs, isAwaited === true ? keepAwaitedMs : 0)
 }
 
-/** Returns true if the job stays stored when it is done. */
-export function keepsResult({ keepMs, isAwaited, fate }: Job): boolean {
-  return fate === undefined && (keepMs !== undefined || isAwaited === true)
+/** Returns from when a job may be deleted to make room; `Infinity` while it is work. */
+export function evictableMsOf(job: Job): number {
+  const { state, hook, endedMs = 0, isAwaited } = job
+  if (isHistory(job)) return endedMs + (isAwaited === true ? unreadMs : 0)
+  const isUnhandled = state === 'failed' && (hook === undefined || hook === 'failed')
+  return isUnhandled ? endedMs + keepFailedMs : Infinity
 }
 
 /** Returns the state that callers see; `undefined` for a job that only waits for its deletion. */
 export function stateOf(job: Job, createdMs: number, nowMs: number): QueueJobState | undefined {
-  const { endedMs = 0, keepMs = -Infinity } = job
-  if (job.fate === 'removed' || (job.state === 'done' && endedMs + keepMs <= nowMs))
-    return undefined
-  return job.state ?? (isDelayed(job, createdMs, nowMs) ? 'delayed' : 'waiting')
+  const { state, fate, endedMs = 0, keepMs = 0, expiryMs = Infinity } = job
+  if (fate === 'removed') return undefined
+  if (state === 'done') return keepMs > 0 && nowMs < endedMs + keepMs ? state : undefined
+  if (state === 'failed') return fate === undefined && nowMs < expiryMs ? state : undefined
+  return state ?? (isDelayed(job, createdMs, nowMs) ? 'delayed' : 'waiting')
 }
 
 /** Returns what a job counts against `maxBytes`, without its part of the batch's data. */
 export function weightOf(job: Partial<Job>): number {
-  const texts = (job.id?.length ?? 0) + (job.key?.length ?? 0) + (job.progress?.length ?? 0)
+  const texts =
+    (job.id?.length ?? 0) +
+    (job.formerId?.length ?? 0) +
+    (job.key?.length ?? 0) +
+    (job.progress?.length ?? 0)
   const error = job.error === undefined ? 0 : JSON.stringify(job.error).length
   return jobOverheadBytes + texts + error + (job.dataBytes ?? 0) + (job.resultBytes ?? 0)
 }

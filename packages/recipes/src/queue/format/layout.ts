@@ -29,6 +29,8 @@ export type Attachment = 'data' | 'result'
 export class QueueLayout {
   readonly root: string
   readonly jobs: string
+  /** The parents of all buckets. */
+  readonly folders: readonly string[]
   readonly workers: string
   readonly writers: string
   readonly usage: string
@@ -37,22 +39,17 @@ export class QueueLayout {
   constructor(root: string) {
     this.root = root
     this.jobs = `${root}/jobs`
+    this.folders = [this.jobs, `${root}/data`, `${root}/ids`]
     this.workers = `${root}/workers`
     this.writers = `${root}/writers`
     this.usage = `${root}/usage`
     this.clock = `${root}/clock`
   }
 
-  /** The parents of all batches. */
-  get buckets(): string[] {
-    return bucketsOf(this.jobs)
-  }
-
-  /** All znodes below the root of an empty queue, parents first. */
-  get skeleton(): string[] {
-    const folders = [this.jobs, `${this.root}/data`, `${this.root}/ids`]
-    const plain = [this.workers, this.writers, this.usage, this.clock]
-    return [...plain, ...folders, ...folders.flatMap(bucketsOf)]
+  /** Returns the znodes below the root of a new queue, parents first. From format 2 on, writers create the buckets. */
+  skeleton(format: number): string[] {
+    const buckets = format === 1 ? this.folders.flatMap(bucketsOf) : []
+    return [this.workers, this.writers, this.usage, this.clock, ...this.folders, ...buckets]
   }
 
   batch(name: string): string {
@@ -107,6 +104,6 @@ function bucketOf(name: string): number {
   return hashOfName(name) % bucketCount
 }
 
-function bucketsOf(folder: string): string[] {
+export function bucketsOf(folder: string): string[] {
   return Array.from({ length: bucketCount }, (_, bucket) => `${folder}/${bucket}`)
 }

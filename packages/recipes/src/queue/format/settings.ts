@@ -3,7 +3,7 @@
  * settings that have changed.
  */
 import type { ReadResult } from '@conclave/core'
-import { format, parseStored } from './stored-json.ts'
+import { parseStored } from './stored-json.ts'
 
 /** How many jobs of a queue may start, in all processes together. */
 export interface QueueRate {
@@ -13,10 +13,18 @@ export interface QueueRate {
   readonly windowMs: number
 }
 
+/** The history of a queue: the jobs that are done, and the failed ones that `onFailed` has handled. */
+export interface QueueKeep {
+  /** How long such a job stays, in ms, up to ten years. */
+  readonly ms: number
+  /** The maximum number of such jobs. The oldest are deleted first. Default: no limit. */
+  readonly count?: number | undefined
+}
+
 /**
  * Options of `queue`. They are stored with the queue, and hold for all processes. An option that is left out keeps its
- * stored value. If processes disagree, the one that began to add or work last wins, and `onError` of the others
- * receives `BAD_OPTION`.
+ * stored value. If processes disagree, the worker that has started last wins, and `onError` of the others receives
+ * `BAD_OPTION`. A process without a worker replaces only `maxBytes`, and sets the other options only if the queue has none.
  */
 export interface QueueLimits {
   /**
@@ -28,6 +36,11 @@ export interface QueueLimits {
   readonly maxRunning?: number | undefined
   /** Limits how often jobs start, such as `{ limit: 10, windowMs: 1_000 }`. `false` removes a stored limit. Default: no limit. */
   readonly rate?: QueueRate | false | undefined
+  /**
+   * Keeps finished jobs with their results and ids, such as `{ ms: 86_400_000, count: 5_000 }`. The oldest go sooner if they
+   * fill half of `maxBytes`. `false` removes a stored value. Default: only the jobs with `keepMs` stay.
+   */
+  readonly keep?: QueueKeep | false | undefined
 }
 
 /** `QueueLimits` with their defaults. */
@@ -35,19 +48,26 @@ export interface Limits {
   readonly maxBytes: number
   readonly maxRunning: number
   readonly rate: QueueRate | false
+  readonly keep: QueueKeep | false
 }
 
 export interface Settings extends Limits {
+  readonly format: number
   readonly isPaused: boolean
+  /** The options that a worker has turned off, so that no producer sets them again. */
+  readonly lifted: readonly string[]
 }
 
-export const limitKeys = ['maxBytes', 'maxRunning', 'rate'] as const
+export const limitKeys = ['maxBytes', 'maxRunning', 'rate', 'keep'] as const
 
 export const defaultSettings: Settings = {
+  format: 1,
   maxBytes: 64 * 1024 * 1024,
   maxRunning: Infinity,
   rate: false,
+  keep: false,
   isPaused: false,
+  lifted: [],
 }
 
 /** Returns true if the root exists, and is more than an empty parent, as for an ACL or a quota. */
@@ -55,9 +75,34 @@ export function isSetUp(root: ReadResult | undefined): root is ReadResult {
   return root !== undefined && root.data.length > 0
 }
 
-export function formatSettings({ maxBytes, maxRunning, rate, isPaused }: Settings): string {
-  const limits = { ...(maxRunning !== Infinity && { maxRunning }), ...(rate !== false && { rate }) }
-  return JSON.stringify({ format, maxBytes, ...limits, isPaused })
+export function formatSettings(settings: Settings): string {
+  const { format, maxBytes, maxRunning, rate, keep, isPaused, lifted } = settings
+  return JSON.stringify({
+    format,
+    maxBytes,
+    ...(maxRunning !== Infinity && { maxRunning }),
+    ...(rate !== false && { rate }),
+    ...(keep !== false && { keep }),
+    isPaused,
+    ...(lifted.length > 0 && { lifted }),
+  })
+}
+
+/**
+ * Returns the settings with the options of a process. Only a worker replaces what governs workers: during a deploy, an old
+ * process may add its first job after the new worker has started, and would leave its old limits behind.
+ */
+export function withOptions(stored: Settings, options: QueueLimits, isWorker: boolean): Settings {
+  let settings = stored
+  for (const option of limitKeys) {
+    const value = options[option]
+    const isUnset = stored[option] === defaultSettings[option] && !stored.lifted.includes(option)
+    if (value === undefined || !(isWorker || isUnset || option === 'maxBytes')) continue
+    const lifted = settings.lifted.filter((one) => one !== option)
+    if (isWorker && (value === false || value === Infinity)) lifted.push(option)
+    settings = { ...settings, [option]: value, lifted: lifted.sort() }
+  }
+  return settings
 }
 
 /** Throws like `parseStored`. */
@@ -86,5 +131,7 @@ export function differenceOf(own: QueueLimits, other: QueueLimits): Difference |
 }
 
 function showLimit(value: QueueLimits[keyof QueueLimits]): string {
-  return typeof value === 'object' ? `${value.limit} in ${value.windowMs} ms` : String(value)
+  if (typeof value !== 'object') return String(value)
+  if ('limit' in value) return `${value.limit} in ${value.windowMs} ms`
+  return `${value.count ?? 'all'} jobs for ${value.ms} ms`
 }

@@ -2,7 +2,9 @@
 import { Buffer } from 'node:buffer'
 import { CoordinationError } from '@conclave/core'
 
-/** A release that changes the meaning of a field must raise this, first in the queue's root. */
+/** The latest format of a queue, which its root has. format-guard.ts decides when it may be written. */
+export const latestFormat = 2
+/** The format of batches and of `usage`. Only a change that older releases would misread in a `get` has to raise it. */
 export const format = 1
 
 export function textOf(data: Uint8Array): string {
@@ -17,9 +19,9 @@ export function parseStored(data: Uint8Array, path: string): unknown {
   } catch {
     // The checks below report it.
   }
-  if (stored?.format === format) return stored
+  if (stored?.format === 1 || stored?.format === latestFormat) return stored
   if (typeof stored?.format === 'number') {
-    const message = `${path} has format ${stored.format} of queues, and this release knows format ${format}: upgrade Conclave in this process`
+    const message = `${path} has format ${stored.format} of queues, and this release knows formats up to ${latestFormat}: upgrade Conclave in this process`
     throw new CoordinationError('UNIMPLEMENTED', message, { path })
   }
   const message = `${path} was not written by a queue: use another name for the queue, or delete the znode`

@@ -1,7 +1,10 @@
 /** Reads batches, and the jobs that ids name. */
 import type { ReadOptions, Session, ZnodeSource } from '@conclave/core'
+import { nextTurn } from '@conclave/runtime'
 import { findEach } from '../../support/calls/find-each.ts'
+import { scanned } from '../../support/calls/scanned.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
+import { ignoring } from '../../support/error-codes.ts'
 import { parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
 import { parseBatch, type Job, type JobBatch } from '../format/job-batch.ts'
 import { textOf } from '../format/stored-json.ts'
@@ -59,24 +62,26 @@ export async function forEachBatch(
   { clock, signal }: { readonly clock: Clock; readonly signal?: AbortSignal | undefined },
   onBatch: (batch: JobBatch) => void,
 ): Promise<void> {
-  const { buckets } = layout
+  const [, ...buckets] = await scanned(source, layout.jobs, 'children', { signal })
+  const paths = buckets.filter(({ stat }) => stat.numChildren > 0).map(({ path }) => path)
   let count = 0
-  const scanRest = async (): Promise<void> => {
-    for (let bucket = buckets.pop(); bucket !== undefined; bucket = buckets.pop()) {
-      for await (const znode of source.scan(bucket, { depth: 'children', signal })) {
-        const name = layout.batchAt(znode.path)
-        if (name === undefined) continue
-        onBatch(parseBatch(name, znode.path, znode))
-        if ((count += 1) % batchesPerYield === 0) await yieldToEventLoop(clock)
-      }
+  const scan = async (bucket: string): Promise<void> => {
+    for await (const znode of source.scan(bucket, { depth: 'children', signal })) {
+      const name = layout.batchAt(znode.path)
+      if (name === undefined) continue
+      onBatch(parseBatch(name, znode.path, znode))
+      if ((count += 1) % batchesPerYield === 0) await yieldToEventLoop(clock)
     }
+  }
+  const scanRest = async (): Promise<void> => {
+    for (let bucket; (bucket = paths.pop());) await scan(bucket).catch(ignoring('NO_NODE'))
   }
   await Promise.all(Array.from({ length: scanCount }, scanRest))
 }
 
 /** Reads from a peer in this thread never yield. A virtual clock has no event loop that could starve. */
 export async function yieldToEventLoop(clock: Clock): Promise<void> {
-  if (clock === systemClock) await clock.sleep(0)
+  if (clock === systemClock) await nextTurn()
 }
 
 /** Returns the path of the znode that has the current data of a job. */

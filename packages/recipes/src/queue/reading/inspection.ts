@@ -1,9 +1,9 @@
 /** Finds and counts queues, for apps and for operators' tools. It only scans, so the source can be a stopped peer's data. */
-import type { Call, ReadOptions, ScannedZnode, ZnodeSource } from '@conclave/core'
+import type { Call, ReadOptions, ZnodeSource } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
+import { scanned } from '../../support/calls/scanned.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { decodeName } from '../../support/encoding/names.ts'
-import { ignoring } from '../../support/error-codes.ts'
 import { QueueLayout } from '../format/layout.ts'
 import { dueMsOf, stateOf, weightOf } from '../format/job-batch.ts'
 import { defaultSettings, isSetUp, parseSettings } from '../format/settings.ts'
@@ -63,19 +63,4 @@ export async function countJobsBy(
   const workers = (await source.exists(layout.workers, { signal }))?.numChildren ?? 0
   const oldestWaitingMs = counts.waiting === 0 ? undefined : Math.max(0, nowMs - oldestMs)
   return { ...counts, oldestWaitingMs, isPaused, workers, bytes, maxBytes }
-}
-
-/** Returns nothing for a znode that does not exist. */
-async function scanned(
-  source: ZnodeSource,
-  path: string,
-  depth: 'node' | 'children',
-  options: ReadOptions | undefined,
-): Promise<ScannedZnode[]> {
-  const znodes: ScannedZnode[] = []
-  const scan = async (): Promise<void> => {
-    for await (const znode of source.scan(path, { ...options, depth })) znodes.push(znode)
-  }
-  await scan().catch(ignoring('NO_NODE'))
-  return znodes
 }

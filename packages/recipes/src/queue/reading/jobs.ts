@@ -1,21 +1,21 @@
-/** Reads single jobs, and pages of jobs. */
+/** Reads single jobs. pages.ts lists them. */
 import { Buffer } from 'node:buffer'
 import type { Session } from '@conclave/core'
 import { findEach } from '../../support/calls/find-each.ts'
 import type { Clock } from '../../support/clock.ts'
 import { unpackValue } from '../../support/encoding/message-pack.ts'
-import { ignoring } from '../../support/error-codes.ts'
 import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
-import { dueMsOf, holdsId, jobAt, stateOf, type Job, type JobBatch } from '../format/job-batch.ts'
-import type { JobPage, ListedJob, QueueJobState, StoredJob } from '../types.ts'
 import {
-  dataIn,
-  dataPathOf,
-  batchesPerRead,
-  readIds,
-  readBatches,
-  yieldToEventLoop,
-} from './batches.ts'
+  dueMsOf,
+  holdsId,
+  idOf,
+  jobAt,
+  stateOf,
+  type Job,
+  type JobBatch,
+} from '../format/job-batch.ts'
+import type { ListedJob, StoredJob } from '../types.ts'
+import { dataIn, dataPathOf, readBatches, readIds } from './batches.ts'
 
 /** What a read needs. */
 export interface Reading {
@@ -40,7 +40,7 @@ export async function locateJob(reading: Reading, id: string): Promise<LocatedJo
     const held = (await readIds(session, layout, [id], { read: 'linearizable', signal })).get(id)
     const place = held ?? parsePlace(id)
     const found = place && (await jobIn(reading, place))
-    if (held === undefined) return found?.job.id === undefined ? found : undefined
+    if (held === undefined) return holdsId(found?.job) ? undefined : found
     if (holdsId(found?.job)) return found
     // The job has ended, or was replaced, between the two reads.
     if (missed === formatPlace(held)) return undefined
@@ -77,54 +77,13 @@ export async function getJob(reading: Reading, id: string): Promise<StoredJob | 
   }
 }
 
-export async function listJobs(
-  reading: Reading,
-  options: { state: QueueJobState | undefined; after: JobPlace | undefined; limit: number },
-): Promise<JobPage> {
-  const { state, after, limit } = options
-  const jobs: ListedJob[] = []
-  let last = ''
-  for await (const batches of batchesInOrder(reading, after?.batch ?? '')) {
-    for (const batch of batches) {
-      for (const job of batch.jobs) {
-        if (batch.name === after?.batch && job.at <= after.at) continue
-        if (state !== undefined && stateOf(job, batch.createdMs, reading.nowMs) !== state) continue
-        const listed = listedJobOf(batch, job, reading.nowMs)
-        if (listed === undefined) continue
-        if (jobs.length === limit) return { jobs, next: last }
-        jobs.push(listed)
-        last = formatPlace({ batch: batch.name, at: job.at })
-      }
-    }
-  }
-  return { jobs, next: undefined }
-}
-
-/** Yields the batches from a name on, some at a time, in the order of their names. It reads only the names of the rest. */
-export async function* batchesInOrder(reading: Reading, from: string): AsyncGenerator<JobBatch[]> {
-  const { session, layout, clock, signal } = reading
-  if (!(await session.exists(layout.jobs, { read: 'linearizable', signal }))) return
-  const lists = layout.buckets.map(async (bucket) => {
-    const all = await session.children(bucket, { signal }).catch(ignoring('NO_NODE'))
-    return all?.filter((name) => name >= from) ?? []
-  })
-  const names = (await Promise.all(lists)).flat().sort()
-  for (let at = 0; at < names.length; at += batchesPerRead) {
-    if (at % (8 * batchesPerRead) === 0 && at > 0) await yieldToEventLoop(clock)
-    const some = await readBatches(session, layout, names.slice(at, at + batchesPerRead), {
-      signal,
-    })
-    yield [...some.values()].filter((batch) => batch !== undefined)
-  }
-}
-
-function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob | undefined {
+export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob | undefined {
   const { name, priority, createdMs } = batch
   const state = stateOf(job, createdMs, nowMs)
   if (state === undefined) return undefined
   const { key, attempts = 0, endedMs, error, progress } = job
   return {
-    id: job.id ?? formatPlace({ batch: name, at: job.at }),
+    id: idOf({ job, place: { batch: name, at: job.at } }),
     state,
     key,
     priority,

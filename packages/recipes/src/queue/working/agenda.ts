@@ -1,12 +1,18 @@
-/** Says when a worker needs its next plan. It must agree with worker-plan.ts: a plan that finds nothing to do is requested again. */
+/**
+ * Decides what a worker has to write. The worker asks in order to know when to wake the writer, and its plan asks again in order
+ * to know what to do, so the two cannot disagree.
+ */
 import type { Session } from '@conclave/core'
 import type { WorkerRules } from '../arguments.ts'
 import { isThrottled } from '../format/settings.ts'
-import { nextRoomMs, roomOf, type Usage } from '../format/usage.ts'
+import { nextRoomMs, redated, refunded, roomOf, type Usage } from '../format/usage.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { Claims } from './claims.ts'
 import type { JobIndex } from './job-index.ts'
-import type { WorkerSession } from './worker-session.ts'
+import { noCrashes, type Crashes, type WorkerSession } from './worker-session.ts'
+
+/** A wait for the leader's time ends after this long, and a write then shows whether its clock has jumped. */
+const maxWaitMs = 60_001
 
 export interface WorkerFacts {
   readonly state: QueueState
@@ -14,69 +20,131 @@ export interface WorkerFacts {
   readonly claims: Claims
   readonly workerId: string
   readonly workerSession: WorkerSession | undefined
+  readonly mayClaim: boolean
+  /** The local time before which no progress is stored. */
+  readonly progressMs: number
 }
 
-/** Returns the time until a plan has something to do, if nothing happens meanwhile. `progressMs` is a local time. */
-export function waitMsOf(facts: WorkerFacts, mayClaim: boolean, progressMs: number): number {
-  const { state, claims, workerId, workerSession } = facts
-  const { localMs } = state.clock
-  if (claims.ended.length > 0) return 0
-  const progressWaitMs = claims.progressed.size > 0 ? progressMs - localMs : Infinity
-  if (workerSession?.index === undefined || workerSession.over.aborted) return progressWaitMs
-  const { index, session } = workerSession
-  if (correctedUsage(state, claims, workerId, workerSession) !== undefined) return 0
-  index.advance()
-  return Math.min(
-    progressWaitMs,
-    waitMsUntil(index.nextTimeMs, state, session),
-    workerSession.nextCrashMs - localMs,
-    mayClaim ? claimWaitMsOf(facts, index) : Infinity,
-  )
+/** The work that is due, beside the ends of jobs. */
+export interface Agenda {
+  /** The time until there is something to write, if nothing happens meanwhile. */
+  readonly waitMs: number
+  readonly storesProgress: boolean
+  /** The index, if the worker session is live and has one. Without it, there are no claims and no upkeep. */
+  readonly index: JobIndex | undefined
+  /** The workers whose jobs are freed, and the jobs that get a date. */
+  readonly crashed: readonly string[]
+  readonly undated: Crashes['undated']
+  readonly dropsHistory: boolean
+  /** What `usage` should say before any claim. It is the stored object if that is right. */
+  readonly usage: Usage
+  /** The number of jobs to claim for free slots, and in all. */
+  readonly room: { readonly free: number; readonly total: number }
+  /** True if jobs wait only because this worker's jobs do not end. */
+  readonly isSaturated: boolean
 }
 
-/** The longer ago the leader's clock was sampled, the less is known of it. So a long wait ends when the time may have come, and a plan takes a new sample. */
+export function agendaOf(facts: WorkerFacts): Agenda {
+  const { state, rules, claims, workerSession } = facts
+  const { localMs, earliestMs } = state.clock
+  const [settings, nowMs] = [state.settings.value, Math.floor(earliestMs)]
+  const index = workerSession?.over.aborted === false ? workerSession.index : undefined
+  index?.advance()
+  const { deadlines, undated } = (index && workerSession?.crashes()) ?? noCrashes
+  const crashed = [...deadlines.keys()].filter((name) => (deadlines.get(name) ?? 0) <= localMs)
+  const usage = correctedUsage(facts, crashed)
+  const historyMs = index?.finished.dueMs(settings) ?? Infinity
+
+  // The index does not have a returned job yet, so the next claim would overtake it.
+  const mayClaim = facts.mayClaim && index !== undefined && !claims.hasReturned
+  const slotCount = rules.concurrency - claims.held.size
+  const isLimited = isThrottled(settings)
+  const free = isLimited ? Math.min(slotCount, roomOf(usage, settings, nowMs)) : slotCount
+  const total = mayClaim ? free + (isLimited ? 0 : claims.prefetchCount) : 0
+  const hasSuspect = claims.suspectCount === 0 && index?.suspect !== undefined
+  const startableMs = hasSuspect ? localMs : (index?.startableSinceMs ?? Infinity)
+  const hasNoSlot =
+    slotCount <= 0 || (free <= 0 && roomOf(usage, { ...settings, rate: false }, nowMs) <= 0)
+  const wantsJobs = mayClaim && startableMs !== Infinity
+
+  const progressWaitMs = claims.progressed.size > 0 ? facts.progressMs - localMs : Infinity
+  let waitMs = claims.ended.length + claims.stopped.size > 0 ? 0 : progressWaitMs
+  if (index !== undefined && workerSession !== undefined && waitMs > 0) {
+    const { session } = workerSession
+    const roomMs =
+      wantsJobs && free <= 0 && !hasNoSlot ? nextRoomMs(usage, settings, nowMs) : Infinity
+    const dueMs = Math.min(index.delayedMs, roomMs)
+    waitMs = Math.min(
+      waitMs,
+      usage === state.usage.value && undated.length === 0 ? Infinity : 0,
+      Math.min(...deadlines.values(), state.optionsDueMs('worker')) - localMs,
+      wantsJobs && free > 0 ? startableMs - localMs : Infinity,
+      waitMsUntil(historyMs, state, session),
+      dueMs === Infinity ? Infinity : jumpSafeWaitMsUntil(dueMs, state, session),
+    )
+  }
+  return {
+    waitMs,
+    storesProgress: progressWaitMs <= 0,
+    index,
+    crashed,
+    undated,
+    dropsHistory: historyMs <= nowMs,
+    usage,
+    room: { free, total },
+    isSaturated: wantsJobs && hasNoSlot && claims.held.size > 0,
+  }
+}
+
+/** The longer ago the leader's clock was sampled, the less is known of it. So a long wait ends when the time may have come, and the writer takes a new sample. */
 function waitMsUntil(leaderMs: number, { clock }: QueueState, session: Session): number {
   const soonestMs = leaderMs - clock.latestMs
   if (soonestMs > 0) return soonestMs
-  return clock.isKnown(session) ? leaderMs - clock.earliestMs : 0
+  return clock.isKnown(session) ? Math.ceil(leaderMs) - clock.earliestMs : 0
 }
 
-function claimWaitMsOf({ state, rules, claims }: WorkerFacts, index: JobIndex): number {
-  const { localMs, earliestMs } = state.clock
-  if (claims.held.size >= rules.concurrency) return Infinity
-  if (isThrottled(state.settings.value)) {
-    const facts = [state.usage.value, state.settings.value, Math.floor(earliestMs)] as const
-    if (roomOf(...facts) <= 0) return nextRoomMs(...facts) - Math.floor(earliestMs)
-  }
-  if (claims.suspectCount === 0 && index.suspect !== undefined) return 0
-  return index.startableSinceMs - localMs
+function jumpSafeWaitMsUntil(leaderMs: number, state: QueueState, session: Session): number {
+  return state.clock.isKnown(session)
+    ? Math.min(waitMsUntil(leaderMs, state, session), maxWaitMs)
+    : 0
 }
 
-/** Returns the usage with the counts of this worker's worker sessions as they are, and without those of dead workers; `undefined` if that changes nothing. */
-export function correctedUsage(
-  { settings, usage, clock }: QueueState,
-  claims: Claims,
-  workerId: string,
-  workerSession: WorkerSession | undefined,
-): Usage | undefined {
-  const stored = usage.value.running
-  const isCounted = settings.value.maxRunning !== Infinity
+/**
+ * Returns the usage with this worker's counts as they are, and without those of crashed workers. The starts of returned claims
+ * are taken back, and those in the future are redated. Returns the stored object if nothing changes.
+ */
+function correctedUsage(facts: WorkerFacts, crashed: readonly string[]): Usage {
+  const { settings, usage: stored, clock } = facts.state
+  const { rate } = settings.value
+  const usage = recounted(stored.value, facts, crashed)
+  if (rate === false) return usage
+  const { latestMs } = clock
+  const unused = facts.claims.ended
+    .filter(
+      ({ end, countedMs }) => end?.type === 'returned' && countedMs + rate.windowMs > latestMs,
+    )
+    .map(({ countedMs }) => countedMs)
+  return redated(unused.length === 0 ? usage : refunded(usage, unused), settings.value, latestMs)
+}
+
+function recounted(
+  usage: Usage,
+  { state, claims, workerId, workerSession }: WorkerFacts,
+  crashed: readonly string[],
+): Usage {
+  const stored = usage.running
+  const isCounted = state.settings.value.maxRunning !== Infinity
   const names = Object.keys(stored)
-  if (!isCounted && names.length === 0) return undefined
+  if (!isCounted && names.length === 0) return usage
   const held = claims.countByWorkerSession()
   const running: Record<string, number> = {}
   let isChanged = false
   for (const name of new Set(
     workerSession === undefined ? names : [...names, workerSession.name],
   )) {
-    const isGone = !isCounted || workerSession?.isDead(name, clock.localMs) === true
-    const count = isGone
-      ? 0
-      : name.startsWith(workerId)
-        ? (held.get(name) ?? 0)
-        : (stored[name] ?? 0)
-    if (count > 0) running[name] = count
+    const count = (name.startsWith(workerId) ? held.get(name) : stored[name]) ?? 0
+    if (count > 0 && isCounted && !crashed.includes(name)) running[name] = count
     isChanged ||= running[name] !== stored[name]
   }
-  return isChanged ? { ...usage.value, running } : undefined
+  return isChanged ? { ...usage, running } : usage
 }

@@ -3,35 +3,37 @@ import { Fifo, TransientSet } from '@conclave/core/internal'
 import type { RecordedError } from '../../jobs/runs/run-record.ts'
 import type { LinkedSignal } from '../../support/abort-signals.ts'
 import type { Binding } from '../../support/calls/binding.ts'
-import type { JobPlace } from '../format/layout.ts'
-import type { Job, RetryRules } from '../format/job-batch.ts'
+import type { JobRecord, RetryRules } from '../format/job-batch.ts'
 import { isSuspect, type End } from '../transitions.ts'
 import type { WorkerSession } from './worker-session.ts'
 
-/** For each job that was shorter than a commit, `perJob` more are claimed than there are free slots. */
-const prefetch = { perJob: 2, maxCount: 512 }
+/**
+ * While jobs take less than `briefMs`, each slot has its next job ready, and so waits for no commit. For each job that was
+ * shorter than a commit, `perJob` are prefetched.
+ */
+const prefetch = { briefMs: 50, perJob: 2, maxCount: 512 }
+const returned: End = { type: 'returned' }
 
-export interface Claim {
+/** `job` is as the claim has stored it. */
+export interface Claim extends JobRecord {
   readonly workerSession: WorkerSession
-  readonly place: JobPlace
-  /** As the claim has stored it. */
-  readonly job: Job
   readonly rules: RetryRules
   /** True if there was no free slot for it. */
   readonly isPrefetched: boolean
   /** These are known after the commit. */
   zxid: number
   plannedMs: number
-  claimedMs: number
   data: Uint8Array | undefined
+  /** The local time after which it is returned instead of started. */
+  startByMs: number
+  /** The leader's time at which it counts against `rate`; `-Infinity` if it does not. */
+  countedMs: number
   /** These are set when its function starts. */
   signal: LinkedSignal | undefined
   binding: Binding | undefined
   /** The progress that is not stored yet. */
   progress: string | undefined
   end: End | undefined
-  /** What its function has returned. It is encoded only if the job is kept. */
-  value: unknown
   /** How long its function took; `Infinity` if it did not run. */
   ranMs: number
 }
@@ -40,46 +42,79 @@ export class Claims {
   /** Those without an end. */
   readonly held = new TransientSet<Claim>()
   readonly unstarted = new Fifo<Claim>()
+  /** Those whose progress is not stored yet. */
   readonly progressed = new Set<Claim>()
+  /** Those that still run after a stop of their worker has aborted them, until that is stored. */
+  readonly stopped = new Set<Claim>()
   /** Those whose ends are not stored yet, oldest first. */
   ended: Claim[] = []
   prefetchCount = 0
   suspectCount = 0
+  /** Counts the claims, the ends and the reports of progress. */
+  eventCount = 0
+  #returnedCount = 0
 
   get isEmpty(): boolean {
     return this.held.size + this.ended.length === 0
   }
 
+  /** True while the return of a claim is not stored. Nothing may start meanwhile, because it would overtake that job. */
+  get hasReturned(): boolean {
+    return this.#returnedCount > 0
+  }
+
   add(claim: Claim): void {
+    this.eventCount += 1
     this.held.add(claim)
     this.unstarted.push(claim)
     if (isSuspect(claim.job)) this.suspectCount += 1
   }
 
   end(claim: Claim, end: End): void {
+    this.eventCount += 1
     claim.end = end
     claim.data = undefined
     this.held.delete(claim)
     this.progressed.delete(claim)
+    this.stopped.delete(claim)
     this.ended.push(claim)
+    if (end.type === 'returned') this.#returnedCount += 1
     if (isSuspect(claim.job)) this.suspectCount -= 1
+  }
+
+  /** Returns all claims that have not started. */
+  returnUnstarted(): void {
+    for (let claim; (claim = this.unstarted.shift());) this.end(claim, returned)
+  }
+
+  /** Forgets the oldest ends, because they are stored or never will be. */
+  forgetEnds(count: number): void {
+    this.ended = this.ended.slice(count)
+    if (this.#returnedCount > 0)
+      this.#returnedCount = this.ended.filter(({ end }) => end?.type === 'returned').length
   }
 
   /** Gives up the progress and the results, after the ensemble has had no room for them. The ends may then be accepted. */
   shed(error: RecordedError): void {
     this.progressed.clear()
+    this.stopped.clear()
     for (const claim of this.ended) {
-      if (claim.end?.type === 'done' && claim.value !== undefined)
-        claim.end = { type: 'done', error }
-      claim.value = claim.progress = undefined
+      if (claim.end?.type === 'done' && claim.end.result !== undefined)
+        claim.end = { type: 'done', keepMs: claim.end.keepMs, error }
+      claim.progress = undefined
     }
   }
 
   /** Sets how many jobs to prefetch, from the ends that are about to be stored. */
-  pace(commitMs: number): void {
+  pace(commitMs: number, concurrency: number): void {
     if (this.ended.length === 0) return
-    const shortCount = this.ended.reduce((sum, { ranMs }) => sum + Number(ranMs < commitMs), 0)
-    this.prefetchCount = Math.min(prefetch.perJob * shortCount, prefetch.maxCount)
+    let [shortCount, areBrief] = [0, true]
+    for (const { ranMs } of this.ended) {
+      shortCount += Number(ranMs < commitMs)
+      areBrief &&= ranMs < prefetch.briefMs
+    }
+    const count = Math.max(prefetch.perJob * shortCount, areBrief ? concurrency : 0)
+    this.prefetchCount = Math.min(count, prefetch.maxCount)
   }
 
   /** Returns the number of held jobs of each worker session. */

@@ -28,10 +28,11 @@ export class Compactor {
 
   /** Begins a round if one is due. Returns the local time at which to call this again. */
   step(workerSession: WorkerSession | undefined): number {
-    if (workerSession?.index?.hasSparse !== true || workerSession.over.aborted) return Infinity
+    if (workerSession?.index?.finished.hasSparse !== true || workerSession.over.aborted)
+      return Infinity
     if (this.#nextMs <= this.#state.clock.localMs) {
       this.#nextMs = Infinity
-      void this.#compact(workerSession, workerSession.index.sparse(batchesPerRound))
+      void this.#compact(workerSession, workerSession.index.finished.sparse(batchesPerRound))
         // The batches stay as they are, which only costs room.
         .catch(() => false)
         .then((hasCompacted) => {

@@ -8,19 +8,22 @@
 import { TransientMap, TransientSet } from '@conclave/core/internal'
 import { hashOfName } from '../../support/encoding/name-hash.ts'
 import { Heap } from '../../support/heap.ts'
-import { parsePlace, type JobPlace } from '../format/layout.ts'
+import { parsePlace } from '../format/layout.ts'
 import {
   dueMsOf,
-  expiryOf,
+  isClaimable,
+  isClaimed,
   isDelayed,
   isFinished,
-  isSparse,
   jobAt,
   type Job,
   type JobBatch,
+  type JobRecord,
 } from '../format/job-batch.ts'
 import { isSuspect } from '../transitions.ts'
+import { FinishedJobs } from './finished-jobs.ts'
 import { KeyLines, type InLines } from './key-lines.ts'
+import { visit } from './visit.ts'
 
 /** A worker takes from another's share what has been ready for `afterMs`, if it has nothing else, or that is `olderMs` older. */
 const stealing = { afterMs: 20, olderMs: 1_000 }
@@ -31,6 +34,14 @@ const maxDeletedCount = 4_096
 export interface Times {
   readonly earliestMs: number
   readonly localMs: number
+}
+
+/** What an index needs of its worker. */
+export interface IndexOwner {
+  /** Returns false for a waiting job, or a due hook, that this worker must leave to others. `refresh` notes a change. */
+  readonly mayRun: (batch: string, job: Job) => boolean
+  /** Gets the worker of each running job. */
+  readonly onClaimer: (worker: string) => void
 }
 
 /** A batch, with the values that it is ordered by. */
@@ -44,7 +55,6 @@ interface Entry extends InLines<Entry> {
   readySinceMs: number
   /** When the next delayed job is due. */
   delayedMs: number
-  expiryMs: number
 }
 
 /** Jobs of one batch that may start. */
@@ -63,27 +73,25 @@ function startsBefore(a: Entry, b: Entry): boolean {
 }
 
 export class JobIndex {
+  readonly finished = new FinishedJobs()
   readonly #times: Times
-  readonly #onClaimer: (worker: string) => void
+  readonly #owner: IndexOwner
   readonly #entries = new TransientMap<string, Entry>()
   readonly #deleted = new Set<string>()
   readonly #own = new Heap(startsBefore)
   readonly #foreign = new Heap(startsBefore)
   readonly #suspects = new Heap(startsBefore)
   readonly #delayed = new Heap<Entry>((a, b) => a.delayedMs < b.delayedMs)
-  readonly #expiring = new Heap<Entry>((a, b) => a.expiryMs < b.expiryMs)
   readonly #running = new TransientSet<Entry>()
   readonly #discarded = new TransientSet<Entry>()
-  /** Only those of its own share. */
-  readonly #sparse = new TransientSet<Entry>()
   readonly #lines = new KeyLines<Entry>(isOlder)
   /** The entries that wait for a replaced job, by the name of that job's batch. */
   readonly #followers = new Map<string, Set<Entry>>()
   #share = { index: 0, count: 1 }
 
-  /** `batches` must include all that were created before the newest of them, and still exist. `onClaimer` gets the worker of each running job. */
-  constructor(times: Times, batches: JobBatch[], onClaimer: (worker: string) => void) {
-    this.#onClaimer = onClaimer
+  /** `batches` must include all that were created before the newest of them, and still exist. */
+  constructor(times: Times, batches: JobBatch[], owner: IndexOwner) {
+    this.#owner = owner
     this.#times = times
     batches.sort((a, b) => a.czxid - b.czxid || (a.name < b.name ? -1 : 1))
     for (const batch of batches) this.onWatched(batch.name, batch)
@@ -94,14 +102,13 @@ export class JobIndex {
     return this.#foreign.first !== undefined
   }
 
-  get hasSparse(): boolean {
-    return this.#sparse.size > 0
+  get isEmpty(): boolean {
+    return this.#entries.size === 0
   }
 
-  /** The leader's time at which `advance` or `expired` has something to do. */
-  get nextTimeMs(): number {
-    const [delayed, expiring] = [this.#delayed.first, this.#expiring.first]
-    return Math.min(delayed?.delayedMs ?? Infinity, expiring?.expiryMs ?? Infinity)
+  /** The leader's time at which `advance` has something to do. */
+  get delayedMs(): number {
+    return this.#delayed.first?.delayedMs ?? Infinity
   }
 
   /** The local time from which `startable` yields something. */
@@ -149,16 +156,23 @@ export class JobIndex {
     if (entry?.links !== undefined) this.#setJobs(entry, jobs)
   }
 
+  /** Asks `mayRun` again for the jobs of a batch. */
+  refresh(name: string): void {
+    const entry = this.#entries.get(name)
+    if (entry !== undefined) this.#reorder(entry)
+  }
+
   /** Divides the batches among `count` workers, of which this is number `index`. */
   share(index: number, count: number): void {
     if (index === this.#share.index && count === this.#share.count) return
     this.#share = { index, count }
+    this.finished.trimsHistory = index === 0
     for (const entry of this.#entries.values()) {
       if (entry.isOwn === this.#isOwn(entry.batch.name)) continue
       this.#heapOf(entry).delete(entry)
       entry.isOwn = !entry.isOwn
       this.#heapOf(entry).toggle(entry, entry.readyMs !== Infinity)
-      this.#noteFinished(entry)
+      this.finished.set(entry.batch, entry.isOwn)
     }
   }
 
@@ -185,31 +199,14 @@ export class JobIndex {
       yield { batch: entry.batch, jobs: this.#readyJobs(entry).filter((job) => !isSuspect(job)) }
   }
 
-  /** Yields the batches with a finished job whose time is up. */
-  *expired(nowMs: number): Generator<JobBatch> {
-    const heap = this.#expiring
-    const next = (): Entry | undefined => heap.first
-    for (const { batch, expiryMs } of visit(next, () => heap)) {
-      if (expiryMs > nowMs) return
-      yield batch
-    }
-  }
-
-  /** Returns the names of at most `count` batches that this worker should compact. */
-  sparse(count: number): string[] {
-    const names: string[] = []
-    for (const { batch } of this.#sparse) if (names.push(batch.name) === count) break
-    return names
-  }
-
   /** Calls back with each running job. There are only as many as the workers have claimed. */
   forEachRunning(onJob: (job: Job, batch: string) => void): void {
     for (const { batch } of this.#running)
-      for (const job of batch.jobs) if (job.state === 'running') onJob(job, batch.name)
+      for (const job of batch.jobs) if (isClaimed(job)) onJob(job, batch.name)
   }
 
   /** Yields the running jobs that were removed or replaced. */
-  *discarded(): Generator<{ readonly place: JobPlace; readonly job: Job }> {
+  *discarded(): Generator<JobRecord> {
     for (const { batch } of this.#discarded)
       for (const job of batch.jobs)
         if (job.fate !== undefined) yield { place: { batch: batch.name, at: job.at }, job }
@@ -224,7 +221,6 @@ export class JobIndex {
       readyMs: Infinity,
       readySinceMs: 0,
       delayedMs: Infinity,
-      expiryMs: Infinity,
     }
     this.#entries.set(batch.name, entry)
     return entry
@@ -250,7 +246,7 @@ export class JobIndex {
       if (job.key !== undefined && !isFinished(job)) (keys ??= new Set()).add(job.key)
     for (const other of this.#lines.set(entry, keys) ?? []) this.#reorder(other)
     this.#reorder(entry)
-    this.#noteFinished(entry)
+    this.finished.set(entry.batch, entry.isOwn)
     this.#noteRunning(entry)
     // Those that still have to wait register again.
     const followers = this.#followers.get(entry.batch.name)
@@ -280,22 +276,14 @@ export class JobIndex {
   /** Goes by what is stored, since an end that is only assumed may still need its claim. */
   #noteRunning(entry: Entry): void {
     let [last, hasDiscarded]: [string | undefined, boolean] = [undefined, false]
-    for (const { state, worker = '', fate } of entry.batch.jobs) {
-      if (state !== 'running') continue
-      if (worker !== last) this.#onClaimer((last = worker))
+    for (const job of entry.batch.jobs) {
+      if (!isClaimed(job)) continue
+      const { worker = '', fate } = job
+      if (worker !== last) this.#owner.onClaimer((last = worker))
       hasDiscarded ||= fate !== undefined
     }
     toggle(this.#running, entry, last !== undefined)
     toggle(this.#discarded, entry, hasDiscarded)
-  }
-
-  #noteFinished(entry: Entry): void {
-    let expiryMs = Infinity
-    for (const job of entry.jobs)
-      if (job.endedMs !== undefined) expiryMs = Math.min(expiryMs, expiryOf(job))
-    entry.expiryMs = expiryMs
-    this.#expiring.toggle(entry, expiryMs !== Infinity)
-    toggle(this.#sparse, entry, entry.isOwn && isSparse(entry.batch))
   }
 
   #readyJobs(entry: Entry): Job[] {
@@ -303,7 +291,7 @@ export class JobIndex {
     return this.#unblockedJobs(entry).filter((job) => !isDelayed(job, createdMs, earliestMs))
   }
 
-  /** Returns the waiting and delayed jobs that no other job holds back. */
+  /** Returns the waiting and delayed jobs, and the due hooks, that no other job holds back. */
   #unblockedJobs(entry: Entry): Job[] {
     const passed = entry.links && new Set<string>()
     return entry.jobs.filter((job) => {
@@ -312,7 +300,8 @@ export class JobIndex {
         if (passed?.has(key) !== false || !this.#lines.isFirst(entry, key)) return false
         passed.add(key)
       }
-      return job.state === undefined && (after === undefined || !this.#follows(entry, after))
+      if (!isClaimable(job) || !this.#owner.mayRun(entry.batch.name, job)) return false
+      return after === undefined || !this.#follows(entry, after)
     })
   }
 
@@ -331,23 +320,6 @@ export class JobIndex {
 
   #heapOf({ isOwn }: Entry): Heap<Entry> {
     return isOwn ? this.#own : this.#foreign
-  }
-}
-
-/** Yields what `next` returns. Each entry stays out of its heap until the loop ends. */
-function* visit(
-  next: () => Entry | undefined,
-  heapOf: (entry: Entry) => Heap<Entry>,
-): Generator<Entry> {
-  const taken: Entry[] = []
-  try {
-    for (let entry = next(); entry !== undefined; entry = next()) {
-      yield entry
-      heapOf(entry).delete(entry)
-      taken.push(entry)
-    }
-  } finally {
-    for (const entry of taken) heapOf(entry).set(entry)
   }
 }
 

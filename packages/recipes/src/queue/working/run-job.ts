@@ -3,14 +3,15 @@ import { Buffer } from 'node:buffer'
 import { CoordinationError } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { recordedError, type RecordedError } from '../../jobs/runs/run-record.ts'
-import type { LinkedSignal } from '../../support/abort-signals.ts'
+import { asNotice } from '../../support/application-callbacks.ts'
 import { Binding } from '../../support/calls/binding.ts'
+import { packValue } from '../../support/encoding/message-pack.ts'
 import { isRevoked } from '../../support/error-codes.ts'
 import { attempt, type Ending } from '../../support/ownership/attempt.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
-import type { WorkerRules } from '../arguments.ts'
-import { formatPlace } from '../format/layout.ts'
-import { backoffMsOf, type End } from '../transitions.ts'
+import { destinationOf, type WorkerRules } from '../arguments.ts'
+import { attemptOf, idOf } from '../format/job-batch.ts'
+import { backoffMsOf, isRepeatable, type End } from '../transitions.ts'
 import type { QueueJob } from '../types.ts'
 import type { Claim } from './claims.ts'
 import { Fatal, Later, RunningJob, type JobHost } from './running-job.ts'
@@ -23,22 +24,28 @@ export interface RunContext extends JobHost {
   readonly rules: WorkerRules
   readonly fn: (job: QueueJob) => unknown
   readonly supervisor: Supervisor
+  /** Notes that a stop of the worker has aborted a job that may run again. */
+  readonly onStopped: (claim: Claim) => void
 }
 
-export function idOf({ job, place }: Pick<Claim, 'job' | 'place'>): string {
-  return job.id ?? formatPlace(place)
+const done: End = { type: 'done' }
+
+/** Names a claim in reports, such as `job order-7 of queue mails`. */
+export function nameOf(claim: Pick<Claim, 'job' | 'place'>, what: string): string {
+  return `${claim.job.hook === undefined ? '' : 'onFailed of '}job ${idOf(claim)} of ${what}`
 }
 
-/** Runs a claimed job. Never rejects. */
+/** Runs a claimed job, or its hook. Never rejects. */
 export async function runJob(claim: Claim, context: RunContext): Promise<End> {
   const { state, rules, supervisor } = context
   const { session, stopping } = claim.workerSession
-  const id = idOf(claim)
-  const name = `job ${id} of ${state.what}`
+  const name = nameOf(claim, state.what)
   const signal = (claim.signal = claim.workerSession.newSignal())
-  if (signal.aborted) return { type: 'released' }
+  if (signal.aborted) return { type: 'returned' }
   const binding = (claim.binding = new Binding(name, { session, signal }))
+  let isReported = false
   const onError = (error: unknown): void => {
+    isReported = true
     if (!(error instanceof Later)) supervisor.onError(causeOf(error), name)
   }
   const invocation = {
@@ -50,23 +57,69 @@ export async function runJob(claim: Claim, context: RunContext): Promise<End> {
     stopping,
     limits: rules,
     rerun: 'add it again',
-    isRepeatable: claim.rules.attempts > 1,
+    isRepeatable: isRepeatable(claim.rules),
     onError,
   } as const
   let hasAborted = false
   let couldStopEarly: boolean | undefined
-  signal.onRelease(() => (hasAborted = true))
+  let completion = done
+  signal.onRelease(() => {
+    hasAborted = signal.wasAborted
+    if (hasAborted && signal.why === 'stopped' && invocation.isRepeatable) context.onStopped(claim)
+  })
   const ending = await attempt(supervisor, invocation, async () => {
-    claim.value = await context.fn(new RunningJob(id, claim, signal, context))
-    if (claim.value instanceof Fatal || claim.value instanceof Later) throw claim.value
+    const { hook, error } = claim.job
+    const job = new RunningJob(claim, signal, context)
+    const returned =
+      hook === undefined ? context.fn(job) : rules.onFailed?.(job, error as RecordedError)
+    const value: unknown =
+      typeof (returned as PromiseLike<unknown> | undefined)?.then === 'function'
+        ? await returned
+        : returned
+    if (value instanceof Fatal || value instanceof Later) throw value
+    completion = completionOf(claim, hook === undefined ? value : undefined, context)
     // A function that has blocked the event loop returns before its signal has had a chance to abort.
     couldStopEarly = (hasAborted && signal.isExposed) || binding.hasRefused
   })
   if (rules.abandonAfterMs === undefined) binding.endAfterWrites()
   signal.release()
   if (ending.writes !== undefined) await ending.writes
-  const isLateEnd = ending.abort === 'lost' && couldStopEarly === false
-  return ending.state === 'done' || isLateEnd ? { type: 'done' } : endOf(ending, claim, context)
+  if (ending.state === 'done' || (ending.abort === 'lost' && couldStopEarly === false))
+    return completion
+  const end = endOf(ending, claim, context)
+  // The worker reports the crash that fails the job.
+  if (
+    end.type === 'interrupted' &&
+    claim.job.isLast !== true &&
+    !isRevoked(signal) &&
+    !(isReported as boolean)
+  )
+    onError(
+      asNotice(
+        new CoordinationError(
+          'ABORTED',
+          `${end.error.message}; it runs again, and this counts as a crash. If it blocks the event loop, move that work to a thread`,
+          { cause: signal.reason },
+        ),
+      ),
+    )
+  return end
+}
+
+/** Encodes the result at once, because the function may reuse the value for its next job. */
+function completionOf({ job }: Claim, value: unknown, { state }: RunContext): End {
+  const { keep } = state.settings.value
+  const keepMs = keep === false ? undefined : keep.ms
+  // A call of `run` can still join a job that has an id.
+  const mayBeRead = (job.keepMs ?? keepMs ?? job.isAwaited ?? job.id) !== undefined
+  if (!mayBeRead) return done
+  if (value === undefined) return { type: 'done', keepMs }
+  try {
+    const to = destinationOf(`the result of a job of ${state.what}`, state.host.sessions)
+    return { type: 'done', keepMs, result: packValue(value, to) }
+  } catch (error) {
+    return { type: 'done', keepMs, error: storedError(error) }
+  }
 }
 
 /** Returns the end of an attempt that is not done. */
@@ -77,23 +130,17 @@ function endOf(
 ): End {
   const { error: thrown } = ending
   const nowMs = Math.ceil(state.clock.latestMs)
-  if (thrown instanceof Later) return { type: 'released', dueMs: nowMs + thrown.ms }
+  if (thrown instanceof Later) return { type: 'postponed', dueMs: nowMs + thrown.ms }
   if (thrown instanceof Fatal) return { type: 'failed', error: storedError(thrown.cause) }
-  const isInterrupted = ending.state === 'interrupted'
-  if (isInterrupted && ending.abort === 'stopped' && rules.attempts > 1) return { type: 'released' }
-  const error = storedError(isInterrupted ? interruptionOf(signal?.reason ?? thrown) : thrown)
-  if (job.isLast === true)
-    return {
-      type: 'failed',
-      error,
-      isInterrupted: isInterrupted && !isRevoked(signal as LinkedSignal),
-    }
+  if (ending.state === 'interrupted') {
+    if (ending.abort === 'stopped' && isRepeatable(rules)) return { type: 'released' }
+    const message = `the job was interrupted: ${messageOf(signal?.reason ?? thrown)}`
+    return { type: 'interrupted', error: storedError(new CoordinationError('ABORTED', message)) }
+  }
+  const error = storedError(thrown)
+  if (attemptOf(job) >= rules.attempts) return { type: 'failed', error }
   const fraction = state.host.sessions.entropy.fraction()
-  return { type: 'failed', error, retryMs: nowMs + backoffMsOf(job.attempts ?? 1, rules, fraction) }
-}
-
-function interruptionOf(cause: unknown): CoordinationError {
-  return new CoordinationError('ABORTED', `the job was interrupted: ${messageOf(cause)}`)
+  return { type: 'failed', error, retryMs: nowMs + backoffMsOf(attemptOf(job), rules, fraction) }
 }
 
 function causeOf(error: unknown): unknown {

@@ -5,7 +5,8 @@ import type { LinkedSignal } from '../../support/abort-signals.ts'
 import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
 import { enumerableGetter, type OwnershipProof } from '../../support/ownership/owner.ts'
 import { jobMark } from '../../support/ownership/owner-fields.ts'
-import { checkLongTime } from '../arguments.ts'
+import { checkLongTime, destinationOf } from '../arguments.ts'
+import { attemptOf, idOf } from '../format/job-batch.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { QueueJob } from '../types.ts'
 import type { Claim } from './claims.ts'
@@ -16,7 +17,7 @@ const maxProgressBytes = 1_024
 export interface JobHost {
   readonly state: QueueState
   readonly onProgress: (claim: Claim) => void
-  readonly update: (claim: Claim, data: unknown) => Promise<void>
+  readonly update: (claim: Claim, data: Uint8Array) => Promise<void>
 }
 
 /** What `job.fatal` returns. */
@@ -41,7 +42,7 @@ const later = (ms: number): Error => new Later(checkLongTime(ms, 'ms of later()'
 /** A class, because an object literal with a getter takes longer to make than an empty job to run. */
 export class RunningJob implements QueueJob {
   readonly id: string
-  readonly data: unknown
+  data: unknown
   readonly attempt: number
   readonly plannedAt: Date
   readonly token: bigint
@@ -53,15 +54,15 @@ export class RunningJob implements QueueJob {
   readonly [jobMark] = (): this => this
   readonly #signal: LinkedSignal
 
-  constructor(id: string, claim: Claim, signal: LinkedSignal, host: JobHost) {
-    this.id = id
+  constructor(claim: Claim, signal: LinkedSignal, host: JobHost) {
+    this.id = claim.job.formerId ?? idOf(claim)
     this.data = unpackValue(claim.data as Uint8Array)
-    this.attempt = claim.job.attempts ?? 1
+    this.attempt = attemptOf(claim.job)
     this.plannedAt = new Date(claim.plannedMs)
     this.token = BigInt(claim.zxid)
     this.proof = { path: claim.workerSession.path, version: 0 }
     this.progress = (value) => reportProgress(claim, value, host)
-    this.update = (data) => host.update(claim, data)
+    this.update = (data) => update(this, claim, data, host)
     this.#signal = signal
     Object.defineProperty(this, 'signal', ownSignal)
   }
@@ -73,6 +74,23 @@ export class RunningJob implements QueueJob {
 }
 
 const ownSignal = enumerableGetter(RunningJob.prototype, 'signal')
+
+/** Sets `data` at once, so that an update that builds on it loses nothing, even if the last one is still in flight. */
+async function update(job: RunningJob, claim: Claim, data: unknown, host: JobHost): Promise<void> {
+  const {
+    what,
+    host: { sessions },
+  } = host.state
+  const bytes = packValue(data, destinationOf(`the data for ${what}`, sessions))
+  const previous = job.data
+  job.data = data
+  try {
+    await host.update(claim, bytes)
+  } catch (error) {
+    if (job.data === data) job.data = previous
+    throw error
+  }
+}
 
 function reportProgress(claim: Claim, value: unknown, { state, onProgress }: JobHost): void {
   const bytes = packValue(value, {

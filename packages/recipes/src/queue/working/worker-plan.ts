@@ -1,33 +1,54 @@
-/** A worker's part of one transaction: the ends of its jobs, their progress, the upkeep, and new claims. */
+/**
+ * A worker's part of one transaction: the ends of its jobs, their progress, the upkeep, and new claims. agenda.ts decides which
+ * of these are due.
+ *
+ * Any worker frees the jobs of crashed workers, and deletes expired ones. If two try at once, one meets a conflict, and finds
+ * nothing left to do.
+ */
 import { Buffer } from 'node:buffer'
 import type { ReadResult, Session, Stat, Transaction } from '@conclave/core'
 import { findEach } from '../../support/calls/find-each.ts'
-import { packValue } from '../../support/encoding/message-pack.ts'
-import { destinationOf, type WorkerRules } from '../arguments.ts'
+import type { WorkerRules } from '../arguments.ts'
+import {
+  isClaimable,
+  isClaimed,
+  isHistory,
+  jobAt,
+  type Job,
+  type JobRecord,
+} from '../format/job-batch.ts'
 import type { JobPlace } from '../format/layout.ts'
-import { keepsResult, type Job } from '../format/job-batch.ts'
 import { isThrottled } from '../format/settings.ts'
-import { formatUsage, roomOf, type Usage } from '../format/usage.ts'
+import { formatUsage, startWithinMs } from '../format/usage.ts'
 import type { QueueState } from '../queue-state.ts'
 import { dataIn, dataPathOf } from '../reading/batches.ts'
-import { claimed, ended, mayBePrefetched, type End } from '../transitions.ts'
+import {
+  claimed,
+  ended,
+  mayBePrefetched,
+  orphaned,
+  type Circumstances,
+  type End,
+} from '../transitions.ts'
 import type { Draft } from '../writing/draft.ts'
 import type { Plan } from '../writing/writer.ts'
+import type { Agenda } from './agenda.ts'
 import type { Claim, Claims } from './claims.ts'
 import type { JobIndex, Startable } from './job-index.ts'
-import { storedError } from './run-job.ts'
 import type { WorkerSession } from './worker-session.ts'
-import { dropExpired, freeOrphans, type JobRecord } from './upkeep.ts'
 
 /** The claims of one plan read at most about this much data. */
 const maxClaimedBytes = 4 * 1024 * 1024
+/** A prefetched job is returned if it has not started by then. */
+const maxPrefetchMs = 100
 
 /** What a plan has achieved. */
 export interface PlanResult {
   /** The claims whose data could not be read have none. */
   readonly claims: readonly Claim[]
-  /** The jobs that crashes have failed, and the failed jobs that were deleted. */
+  /** The jobs and hooks that crashes have failed, as they were claimed, with that error. */
   readonly failed: readonly JobRecord[]
+  /** The history that was deleted for lack of room. */
   readonly dropped: readonly JobRecord[]
   /** How long the commit took; `undefined` if there was none. */
   readonly commitMs: number | undefined
@@ -40,10 +61,9 @@ export interface PlanContext {
   readonly claims: Claims
   /** The current worker session, if the transaction is in its session. */
   readonly workerSession: WorkerSession | undefined
-  readonly mayClaim: boolean
-  readonly storesProgress: boolean
-  /** The usage with this worker's share corrected; `undefined` if it is right. */
-  readonly correctedUsage: () => Usage | undefined
+  readonly agenda: Agenda
+  /** How long a commit is expected to take. */
+  readonly commitMs: number
   readonly onDone: (result: PlanResult) => void
 }
 
@@ -51,14 +71,19 @@ export class WorkerPlan implements Plan {
   readonly #context: PlanContext
   readonly #draft: Draft
   readonly #session: Session
+  readonly #now: Circumstances
   #endCount = 0
+  #hasDates = false
   readonly #progress: (readonly [Claim, string | undefined])[] = []
+  readonly #stopped: Claim[] = []
   readonly #claims: Claim[] = []
   #claimedBytes = 0
   /** How many jobs may still be claimed, for free slots and in all. */
-  #room = { free: 0, total: 0 }
-  #failed: readonly JobRecord[] = []
-  #dropped: readonly JobRecord[] = []
+  readonly #room: { free: number; total: number }
+  /** Under a rate, the time from the sending in which the claims must start. */
+  #withinMs = Infinity
+  readonly #failed: JobRecord[] = []
+  readonly #dropped: JobRecord[] = []
   #data: Promise<Map<string, ReadResult | undefined>> | undefined
   #sentMs = 0
 
@@ -66,58 +91,62 @@ export class WorkerPlan implements Plan {
     this.#context = context
     this.#draft = draft
     this.#session = session
+    this.#now = { nowMs: draft.nowMs, hasHook: context.rules.onFailed !== undefined }
+    this.#room = { ...context.agenda.room }
   }
 
   planEnds(): void {
-    const { claims, storesProgress } = this.#context
+    const { claims, agenda } = this.#context
     for (const claim of claims.ended) {
       if (!this.#isKnown(claim) || !this.#planEnd(claim, claim.end as End)) break
       this.#endCount += 1
     }
-    for (const claim of storesProgress ? claims.progressed : []) {
-      if (!this.#isKnown(claim) || !this.#draft.hasRoomFor(0)) break
-      const job = this.#jobOf(claim)
-      if (job !== undefined) this.#draft.put(claim.place, { ...job, progress: claim.progress })
+    for (const claim of claims.stopped) {
+      if (!this.#amend(claim, { gone: { worker: claim.workerSession.name, sinceMs: 0 } })) break
+      this.#stopped.push(claim)
+    }
+    for (const claim of agenda.storesProgress ? claims.progressed : []) {
+      if (!this.#amend(claim, { progress: claim.progress })) break
       this.#progress.push([claim, claim.progress])
     }
   }
 
   planClaims(): void {
-    const draft = this.#draft
-    const { state, claims, workerSession, mayClaim } = this.#context
+    const { state, claims, workerSession, agenda, commitMs } = this.#context
+    const { index } = agenda
     const settings = state.settings.value
     // The slots and the keys of the other ends are not free before those are stored.
     if (this.#endCount < claims.ended.length) return
-    const corrected = this.#context.correctedUsage()
-    let usage = corrected ?? state.usage.value
-    if (workerSession?.index !== undefined) {
-      const { localMs } = state.clock
-      if (workerSession.nextCrashMs <= localMs)
-        this.#failed = freeOrphans(draft, workerSession.index, (worker) =>
-          workerSession.isDead(worker, localMs),
-        )
-      this.#dropped = dropExpired(draft, workerSession.index)
-      if (mayClaim) this.#claimFrom(workerSession, workerSession.index, usage)
+    if (index !== undefined && workerSession !== undefined) {
+      this.#freeOrphans(index)
+      if (agenda.dropsHistory) this.#dropHistory(index)
+      if (this.#room.total > 0) this.#claimFrom(workerSession, index)
     }
-    const claimCount = isThrottled(settings) ? this.#claims.length : 0
-    if (workerSession !== undefined && claimCount > 0 && settings.maxRunning !== Infinity) {
-      const count = (usage.running[workerSession.name] ?? 0) + claimCount
-      usage = { ...usage, running: { ...usage.running, [workerSession.name]: count } }
+    let { usage } = agenda
+    const count = isThrottled(settings) ? this.#claims.length : 0
+    if (usage === state.usage.value && count === 0) return
+    if (workerSession !== undefined && count > 0 && settings.maxRunning !== Infinity) {
+      const { name } = workerSession
+      usage = {
+        ...usage,
+        running: { ...usage.running, [name]: (usage.running[name] ?? 0) + count },
+      }
     }
-    if (corrected !== undefined || claimCount > 0)
-      draft.usage = formatUsage(usage, claimCount, settings, draft.nowMs)
+    if (settings.rate !== false) this.#withinMs = startWithinMs(settings.rate, commitMs)
+    this.#draft.usage = formatUsage(
+      usage,
+      { claimed: count, withinMs: this.#withinMs },
+      settings,
+      this.#draft.nowMs,
+    )
   }
 
   onSending(txn: Transaction): void {
     const { state, workerSession } = this.#context
     this.#sentMs = state.clock.localMs
     // Besides guarding claims, touching an ephemeral znode lets ends use the reserves of a full memory.
-    if (
-      workerSession !== undefined &&
-      !workerSession.over.aborted &&
-      this.#endCount + this.#claims.length > 0
-    )
-      txn.check(workerSession.path, 0)
+    const hasWrites = this.#hasDates || this.#endCount + this.#claims.length > 0
+    if (hasWrites && workerSession?.over.aborted === false) txn.check(workerSession.path, 0)
     const unread = this.#claims.filter(({ data }) => data === undefined)
     if (unread.length === 0) return
     // The read goes ahead of the commit, in the same round trip.
@@ -132,15 +161,18 @@ export class WorkerPlan implements Plan {
     const { state, claims, onDone } = this.#context
     const data = this.#data && (await this.#data)
     const { localMs } = state.clock
-    claims.ended = claims.ended.slice(this.#endCount)
+    claims.forgetEnds(this.#endCount)
+    for (const claim of this.#stopped) claims.stopped.delete(claim)
     for (const [claim, progress] of this.#progress)
       if (claim.progress === progress) claims.progressed.delete(claim)
+    const { mtime = 0, mzxid = 0 } = commit ?? {}
     for (const claim of this.#claims) {
       const { place, job } = claim
-      const createdMs = this.#draft.stored(place.batch)?.createdMs ?? commit?.mtime ?? 0
-      claim.zxid = commit?.mzxid ?? 0
+      const createdMs = this.#draft.stored(place.batch)?.createdMs ?? mtime
+      claim.zxid = mzxid
       claim.plannedMs = createdMs + (job.delayMs ?? 0)
-      claim.claimedMs = localMs
+      claim.startByMs = claim.isPrefetched ? localMs + maxPrefetchMs : this.#sentMs + this.#withinMs
+      if (this.#withinMs !== Infinity) claim.countedMs = mtime + 1 + this.#withinMs
       const znode = claim.data ? undefined : data?.get(dataPathOf(state.layout, place, job))
       if (znode !== undefined) claim.data = dataIn(znode.data, job)
     }
@@ -159,52 +191,72 @@ export class WorkerPlan implements Plan {
     return job?.worker === workerSession.name ? job : undefined
   }
 
+  /** Changes the job of a claim that has not ended. Returns false if that has to wait for the next transaction. */
+  #amend(claim: Claim, fields: Partial<Job>): boolean {
+    if (!this.#isKnown(claim) || !this.#draft.hasRoomFor(0)) return false
+    const job = this.#jobOf(claim)
+    if (job !== undefined) this.#draft.put(claim.place, { ...job, ...fields })
+    return true
+  }
+
   /** Returns false if the transaction has no room for it. */
   #planEnd(claim: Claim, end: End): boolean {
     const draft = this.#draft
     const job = this.#jobOf(claim)
     if (job === undefined) return true
-    const isKept = end.type === 'done' && keepsResult(job)
-    const { result, error } = isKept ? this.#encodeResult(claim) : noResult
+    const { progress } = claim
+    const next = ended(progress ? { ...job, progress } : job, claim.job, end, this.#now)
+    const result = end.type === 'done' && next?.state === 'done' ? end.result : undefined
     if (!draft.hasRoomFor(result?.length ?? 0)) return false
     if (result !== undefined) draft.attach(claim.place, 'result', result)
-    const { progress } = claim
-    const kept = result ? { resultBytes: result.length } : error && { error }
-    const next = ended(
-      progress ? { ...job, progress } : job,
-      kept ? { type: 'done', ...kept } : end,
-      draft.nowMs,
-    )
     draft.put(claim.place, next)
     return true
   }
 
-  #encodeResult({ value }: Claim): EncodedResult {
-    if (value === undefined) return noResult
-    try {
-      const { what, host } = this.#context.state
-      const to = destinationOf(`the result of a job of ${what}`, host.sessions)
-      return { result: packValue(value, to) }
-    } catch (error) {
-      return { error: storedError(error) }
+  #freeOrphans(index: JobIndex): void {
+    const draft = this.#draft
+    const { crashed, undated } = this.#context.agenda
+    if (crashed.length > 0) {
+      index.forEachRunning(({ at, worker = '' }, batch) => {
+        if (!crashed.includes(worker) || !draft.hasRoomFor(0)) return
+        const place = { batch, at }
+        const job = draft.job(place)
+        if (job === undefined || !isClaimed(job) || job.worker !== worker) return
+        const next = orphaned(job, this.#now)
+        draft.put(place, next)
+        if (next !== undefined && (job.hook === undefined ? next.state : next.hook) === 'failed')
+          this.#failed.push({ place, job: { ...job, error: next.error } })
+      })
+    }
+    for (const place of undated) {
+      const job = draft.job(place)
+      const worker = jobAt(index.batch(place.batch)?.jobs, place.at)?.worker
+      if (worker === undefined || job?.worker !== worker || !isClaimed(job) || !draft.hasRoomFor(0))
+        continue
+      draft.put(place, { ...job, gone: { worker, sinceMs: draft.nowMs } })
+      this.#hasDates = true
     }
   }
 
-  #claimFrom(workerSession: WorkerSession, index: JobIndex, usage: Usage): void {
+  #dropHistory({ finished }: JobIndex): void {
     const draft = this.#draft
-    const { state, rules, claims } = this.#context
-    const settings = state.settings.value
-    const free = Math.min(
-      rules.concurrency - claims.held.size,
-      roomOf(usage, settings, draft.nowMs),
-    )
-    this.#room = { free, total: isThrottled(settings) ? free : free + claims.prefetchCount }
-    if (this.#room.total <= 0) return
+    for (const surplus of finished.surplus(this.#context.state.settings.value, draft.nowMs)) {
+      if (!draft.hasRoomFor(0)) break
+      const job = draft.job(surplus.place)
+      // A call of `run` in this transaction may have begun to wait for it.
+      if (job === undefined || !isHistory(job) || job.isAwaited !== surplus.job.isAwaited) continue
+      draft.put(surplus.place, undefined)
+      if (surplus.isCutShort) this.#dropped.push(surplus)
+    }
+  }
+
+  #claimFrom(workerSession: WorkerSession, index: JobIndex): void {
+    const draft = this.#draft
+    const { claims } = this.#context
     for (const name of new Set(
       claims.ended.flatMap(({ job, place }) => (job.key === undefined ? [] : place.batch)),
     ))
       index.assume(name, [...(draft.batch(name)?.jobs ?? [])])
-    index.advance()
     const suspect = claims.suspectCount === 0 ? index.suspect : undefined
     if (suspect !== undefined)
       this.#claimAll(workerSession, { ...suspect, jobs: suspect.jobs.slice(0, 1) })
@@ -241,7 +293,7 @@ export class WorkerPlan implements Plan {
     const [draft, room] = [this.#draft, this.#room]
     const waiting = draft.job(place)
     // A call in this transaction has removed or replaced it.
-    if (waiting === undefined || waiting.state !== undefined) return true
+    if (waiting === undefined || !isClaimable(waiting)) return true
     const rules = waiting.retry ?? this.#context.rules.retry
     const isPrefetched = room.free <= 0
     if (room.total <= 0 || (isPrefetched && !mayBePrefetched(waiting, rules))) return false
@@ -258,22 +310,15 @@ export class WorkerPlan implements Plan {
       isPrefetched,
       zxid: 0,
       plannedMs: 0,
-      claimedMs: 0,
+      startByMs: Infinity,
+      countedMs: -Infinity,
       data,
       signal: undefined,
       binding: undefined,
       progress: undefined,
       end: undefined,
-      value: undefined,
       ranMs: Infinity,
     })
     return true
   }
 }
-
-interface EncodedResult {
-  readonly result?: Uint8Array
-  readonly error?: ReturnType<typeof storedError>
-}
-
-const noResult: EncodedResult = {}

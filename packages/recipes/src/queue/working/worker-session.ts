@@ -7,15 +7,37 @@ import { link, type LinkedSignal } from '../../support/abort-signals.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import { retry } from '../../support/writes/retry.ts'
-import { parseBatch, type JobBatch } from '../format/job-batch.ts'
+import { goneMsOf, parseBatch, type JobBatch } from '../format/job-batch.ts'
+import type { JobPlace } from '../format/layout.ts'
 import type { QueueState } from '../queue-state.ts'
 import { forEachBatch } from '../reading/batches.ts'
 import { JobIndex } from './job-index.ts'
+import type { LingeringJobs } from './lingering-jobs.ts'
 
 /** How long the jobs of a vanished worker wait for its late ends. */
 const lateEndMs = 20_000
+/** How long the index gets to show the jobs of a vanished worker that only `usage` names. */
+const lateClaimMs = 1_000
 /** A gap costs a read of all batches, so the watch may fall far behind. `maxWatchBytes` still bounds it. */
 const highWaterMark = 100_000
+
+/** The workers that have vanished with claims. */
+export interface Crashes {
+  /** The local time from which each counts as crashed. */
+  readonly deadlines: ReadonlyMap<string, number>
+  /** Their jobs that do not say yet since when the worker is gone. Workers that live for less than `lateEndMs` need that. */
+  readonly undated: readonly JobPlace[]
+}
+
+export const noCrashes: Crashes = { deadlines: new Map(), undated: [] }
+
+/** What a worker session needs of its worker. */
+export interface SessionOwner {
+  readonly state: QueueState
+  readonly lingering: LingeringJobs
+  readonly hasHook: boolean
+  readonly onChange: () => void
+}
 
 export class WorkerSession {
   readonly name: string
@@ -28,6 +50,7 @@ export class WorkerSession {
   /** `undefined` while the batches are being read. */
   index: JobIndex | undefined
   readonly #state: QueueState
+  readonly #owner: SessionOwner
   readonly #onChange: () => void
   readonly #workersChanged: Wakeup
   /** The names of the live workers, sorted. */
@@ -37,10 +60,11 @@ export class WorkerSession {
   #certain: LinkedSignal | undefined
 
   constructor(
-    state: QueueState,
+    owner: SessionOwner,
     { name, session, signal }: { name: string; session: Session; signal: AbortSignal },
-    onChange: () => void,
   ) {
+    const { state, onChange } = owner
+    this.#owner = owner
     this.name = name
     this.path = state.layout.worker(name)
     this.session = session
@@ -55,17 +79,13 @@ export class WorkerSession {
     })
   }
 
-  get isCertain(): boolean {
-    return !this.session.certain().aborted
+  /** True if the queue had no other worker when this one last looked. */
+  get isAlone(): boolean {
+    return this.#live.length === 1
   }
 
-  /** The local time from which `isDead` is true for some worker. */
-  get nextCrashMs(): number {
-    const claimers = this.#vanished.size === 0 ? undefined : this.#claimers()
-    let sinceMs = Infinity
-    for (const [name, ms] of this.#vanished)
-      if (claimers?.has(name)) sinceMs = Math.min(sinceMs, ms)
-    return sinceMs + lateEndMs
+  get isCertain(): boolean {
+    return !this.session.certain().aborted
   }
 
   /** Returns a signal for a job, which aborts when the session may have ended. */
@@ -79,8 +99,30 @@ export class WorkerSession {
     return link(this.#certain)
   }
 
-  isDead(worker: string, localMs: number): boolean {
-    return localMs >= (this.#vanished.get(worker) ?? Infinity) + lateEndMs
+  crashes(): Crashes {
+    if (this.#vanished.size === 0 || this.index === undefined) return noCrashes
+    const { clock, usage } = this.#state
+    const { localMs, earliestMs } = clock
+    const { lingering } = this.#owner
+    const crashes = { deadlines: new Map<string, number>(), undated: [] as JobPlace[] }
+    this.index.forEachRunning((job, batch) => {
+      const { worker = '', at } = job
+      const seenMs = this.#vanished.get(worker)
+      if (seenMs === undefined || lingering.hasJobOf(worker)) return
+      const goneMs = goneMsOf(job)
+      if (goneMs === undefined) crashes.undated.push({ batch, at })
+      const sinceMs = Math.min(seenMs, localMs - (earliestMs - (goneMs ?? Infinity)))
+      crashes.deadlines.set(
+        worker,
+        Math.min(sinceMs + lateEndMs, crashes.deadlines.get(worker) ?? Infinity),
+      )
+    })
+    for (const [worker, seenMs] of this.#vanished) {
+      if (crashes.deadlines.has(worker) || lingering.hasJobOf(worker)) continue
+      if (worker in usage.value.running) crashes.deadlines.set(worker, seenMs + lateClaimMs)
+      else this.#vanished.delete(worker)
+    }
+    return crashes
   }
 
   /** Registers, and follows the queue until `over` aborts. Rejects if it cannot. */
@@ -89,7 +131,7 @@ export class WorkerSession {
     const { clock } = this.#state
     session.on('state', this.#onChange)
     try {
-      await this.#state.load(session, true)
+      await this.#state.load(session, 'worker')
       const create = async (): Promise<unknown> => {
         // Otherwise the znode could come after `leave`.
         this.over.throwIfAborted()
@@ -113,6 +155,7 @@ export class WorkerSession {
 
   async #followBatches(): Promise<void> {
     const { layout } = this.#state
+    const { lingering, hasHook } = this.#owner
     let loadedZxid = 0
     const load = async (): Promise<void> => {
       this.index = undefined
@@ -124,7 +167,11 @@ export class WorkerSession {
         if (batch.czxid <= zxid) batches.push(batch)
       })
       loadedZxid = zxid
-      this.index = new JobIndex(this.#state.clock, batches, this.#onClaimer)
+      this.index = new JobIndex(this.#state.clock, batches, {
+        mayRun: (batch, { at, hook }) =>
+          (hasHook || hook === undefined) && !lingering.has(batch, at),
+        onClaimer: this.#onClaimer,
+      })
       this.#shareBatches()
     }
     await this.#watch(layout.jobs, 'subtree', load, (change) => {
@@ -138,7 +185,7 @@ export class WorkerSession {
 
   #followSettings(): Promise<void> {
     const state = this.#state
-    const load = (): Promise<void> => state.load(this.session, false)
+    const load = (): Promise<unknown> => state.load(this.session, 'worker')
     return this.#watch(state.layout.root, 'children', load, (change) => {
       if (change.type !== 'deleted') state.onRead(change.path, change)
       Object.keys(state.usage.value.running).forEach(this.#onClaimer)
@@ -195,7 +242,7 @@ export class WorkerSession {
   async #watch(
     path: string,
     depth: Depth,
-    load: () => Promise<void>,
+    load: () => Promise<unknown>,
     onChange: (change: Exclude<Change, { readonly type: 'gap' }>) => void,
   ): Promise<void> {
     const { session } = this

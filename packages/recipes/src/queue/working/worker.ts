@@ -1,51 +1,56 @@
 /**
- * The worker of one queue in one app. Its loop starts the claimed jobs, and asks the writer for a plan whenever there is
- * something to store or to claim. It outlasts sessions, so that it can report the end of a job in the next one.
+ * The worker of one queue in one app. Its loop starts the claimed jobs, and wakes the writer whenever there is something to
+ * store or to claim. It outlasts sessions, so that it can report the end of a job in the next one.
  */
+import { AsyncResource } from 'node:async_hooks'
 import { CoordinationError, type Session } from '@conclave/core'
 import type { RecordedError } from '../../jobs/runs/run-record.ts'
-import { link, orAborted } from '../../support/abort-signals.ts'
+import { link, orAborted, type LinkedSignal } from '../../support/abort-signals.ts'
 import { asNotice } from '../../support/application-callbacks.ts'
-import type { Binding } from '../../support/calls/binding.ts'
+import { unbound, type Binding } from '../../support/calls/binding.ts'
 import type { Grace } from '../../support/calls/grace.ts'
 import { startTimer } from '../../support/clock.ts'
-import { codeOf } from '../../support/error-codes.ts'
+import { codeOf, isAboutSize, isRevoked } from '../../support/error-codes.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
 import type { Problem } from '../../support/problem.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import type { WorkerRules } from '../arguments.ts'
-import type { JobBatch } from '../format/job-batch.ts'
-import { jobFailedError } from '../job-failed.ts'
+import type { DropReports } from '../drop-reports.ts'
+import { idOf, type JobBatch, type JobRecord } from '../format/job-batch.ts'
+import { hookFailedError, jobFailedError } from '../job-failed.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { Batches } from '../reading/batches.ts'
 import type { QueueJob } from '../types.ts'
+import { deleteBuckets } from '../writing/buckets.ts'
 import type { Draft } from '../writing/draft.ts'
-import { isAboutSize } from '../writing/refusals.ts'
 import type { Participant, Plan } from '../writing/writer.ts'
-import { correctedUsage, waitMsOf } from './agenda.ts'
+import { agendaOf, type Agenda } from './agenda.ts'
 import { Claims, type Claim } from './claims.ts'
 import { Compactor, type Submit } from './compactor.ts'
-import { idOf, runJob, storedError, type RunContext } from './run-job.ts'
-import { WorkerSession } from './worker-session.ts'
+import type { LingeringJobs } from './lingering-jobs.ts'
+import { nameOf, runJob, storedError, type RunContext } from './run-job.ts'
+import { StallWatch } from './stall-watch.ts'
+import type { StartPacer } from './start-pacer.ts'
 import { WorkerPlan, type PlanResult } from './worker-plan.ts'
-import { DropReports, type JobRecord } from './upkeep.ts'
+import { WorkerSession } from './worker-session.ts'
 
-/** A job that was prefetched is returned if it has not started by then. */
-const maxPrefetchMs = 100
 const progressEveryMs = 1_000
 /** The pause after the ensemble has refused a plan. */
 const refusedMs = 1_000
 /** While other workers have a share of `maxRunning`, one pauses for some commits after so many, so that they can give it back. */
-const yielding = { afterCount: 16, forCount: 3 }
-/** A job that waits for nothing ends within this many microtasks. */
-const quietTickCount = 24
+const yielding = { afterCount: 16, forCount: 3, maxMs: 100 }
+/** The buckets of a queue are deleted once it has been empty for this long. */
+const emptyMs = 60_000
 
 /** What a worker needs of its app. */
 export interface WorkerDependencies {
   readonly state: QueueState
   readonly grace: Grace
-  /** Resolves after the writer's next transaction, or its next look at the worker. */
-  readonly requestWrite: () => Promise<unknown>
+  readonly lingering: LingeringJobs
+  readonly pacer: StartPacer
+  readonly drops: DropReports
+  /** Resolves after the writer's next pass. */
+  readonly wakeWriter: () => Promise<void>
   readonly update: RunContext['update']
   readonly submit: Submit
 }
@@ -58,23 +63,29 @@ export class QueueWorker implements Participant {
   readonly #id: string
   readonly #claims = new Claims()
   readonly #wakeup: Wakeup
-  readonly #drops: DropReports
   readonly #compactor: Compactor
+  readonly #stalls: StallWatch
+  /** Each job starts in the async context of `work()`, so none sees what another has entered. */
+  readonly #scope = unbound(() => new AsyncResource('QueueJob'))
   #workerSession: WorkerSession | undefined
   #sessionCount = 0
   #context: RunContext | undefined
-  #runnerCount = 0
+  #runningCount = 0
+  #isStarting = false
   #isStopping = false
-  #hasRequestedWrite = false
+  #isWriterAwake = false
   /** Set while there are claims. It resolves when all their ends are stored. */
   #busy: { readonly ended: Promise<void>; readonly end: () => void } | undefined
-  /** Counts the starts and ends of jobs. */
-  #stepCount = 0
+  /** How long the last commit took, and the one before it. */
   #commitMs = 0
+  #earlierCommitMs = Infinity
   #commitCount = 0
-  /** Local times: before which no plan is requested, and before which no progress is stored. */
+  /** The number of times in a row that claims under a rate have missed their deadline. Each doubles the next one. */
+  #lateCount = 0
+  /** Local times: before which the writer is not woken, before which no progress is stored, and at which the buckets are deleted. */
   #resumeMs = -Infinity
   #progressMs = -Infinity
+  #tidyMs: number | undefined
   #timer: { readonly atMs: number; readonly cancel: () => void } | undefined
   #failure: unknown
 
@@ -89,15 +100,18 @@ export class QueueWorker implements Participant {
     this.#fn = fn
     this.#rules = rules
     this.#id = state.host.sessions.entropy.id().slice(0, 12)
-    this.#wakeup = new Wakeup(state.host.sessions.clock)
-    this.#drops = new DropReports(state.what)
+    this.#wakeup = new Wakeup(state.timers)
     this.#compactor = new Compactor(state, dependencies.submit, this.#wakeup.wake)
+    this.#stalls = new StallWatch(state, this.#claims)
   }
 
-  /** The failure of the last job or plan, or else a disagreement about the options. */
   get problem(): Problem | undefined {
-    const error = this.#failure ?? this.#state.disagreement
-    return error === undefined ? undefined : { type: 'failing', error }
+    const error = this.#fullOfFailures() ?? this.#failure ?? this.#state.disagreement
+    return this.#stalls.problem ?? (error === undefined ? undefined : { type: 'failing', error })
+  }
+
+  get isBusy(): boolean {
+    return this.#claims.held.size > 0
   }
 
   /** Returns true if the binding is that of one of this worker's jobs. */
@@ -114,27 +128,36 @@ export class QueueWorker implements Participant {
 
   /** Runs the loop until `ended` has resolved, and all ends are stored. */
   async run(ended: Promise<void>): Promise<void> {
+    const { listeners } = this.#dependencies.lingering
     const over = link()
     void ended.then(() => {
       over.abort(undefined)
       this.#wakeup.wake()
     })
-    while (!over.aborted || this.#busy !== undefined || this.#hasRequestedWrite) {
+    const refresh = (batch: string): void => {
+      this.#workerSession?.index?.refresh(batch)
+      this.#wakeup.wake()
+    }
+    listeners.add(refresh)
+    while (!over.aborted || this.#busy !== undefined || this.#isWriterAwake) {
       this.#step()
       await this.#wakeup.wait(Infinity)
     }
+    listeners.delete(refresh)
     this.#timer?.cancel()
-    this.#drops.report(this.#state.clock.localMs)
   }
 
   /** Works in one session, until the signal aborts. */
   async workIn(session: Session, signal: AbortSignal, supervisor: Supervisor): Promise<void> {
+    const { state, lingering } = this.#dependencies
     const name = `${this.#id}${(this.#sessionCount += 1)}`
-    const workerSession = new WorkerSession(
-      this.#state,
-      { name, session, signal },
-      this.#wakeup.wake,
-    )
+    const owner = {
+      state,
+      lingering,
+      hasHook: this.#rules.onFailed !== undefined,
+      onChange: this.#wakeup.wake,
+    }
+    const workerSession = new WorkerSession(owner, { name, session, signal })
     this.#workerSession = workerSession
     this.#context ??= this.#contextWith(supervisor)
     try {
@@ -142,25 +165,20 @@ export class QueueWorker implements Participant {
     } finally {
       // If the session has ended, the jobs that still run must not keep the next worker session waiting.
       await orAborted(this.#drain(), session.alive)
-        .then(() => workerSession.leave())
+        .then(() =>
+          Promise.all([workerSession.leave(), workerSession.isAlone && this.#tidy(workerSession)]),
+        )
         .catch(() => undefined)
       this.#workerSession = undefined
-    }
-  }
-
-  async quiet(): Promise<void> {
-    for (let tickCount = 0; tickCount < quietTickCount && this.#claims.held.size > 0;) {
-      const stepCount = this.#stepCount
-      await Promise.resolve()
-      tickCount = stepCount === this.#stepCount ? tickCount + 1 : 0
+      for (const claim of this.#claims.held) if (claim.signal !== undefined) lingering.add(claim)
     }
   }
 
   unknownBatches(): string[] {
-    const { ended, progressed } = this.#claims
+    const { ended, progressed, stopped } = this.#claims
     const isUnknown = ({ place, zxid }: Claim): boolean =>
       (this.batch(place.batch)?.mzxid ?? -1) < zxid
-    return [...ended, ...progressed].filter(isUnknown).map(({ place }) => place.batch)
+    return [...ended, ...progressed, ...stopped].filter(isUnknown).map(({ place }) => place.batch)
   }
 
   batch(name: string): JobBatch | undefined {
@@ -173,25 +191,23 @@ export class QueueWorker implements Participant {
   }
 
   beginPlan(draft: Draft, session: Session): Plan {
-    const [state, claims] = [this.#state, this.#claims]
+    const [state, claims, rules] = [this.#state, this.#claims, this.#rules]
     const { localMs } = state.clock
     const workerSession = this.#workerSession?.session === session ? this.#workerSession : undefined
-    const storesProgress = claims.progressed.size > 0 && localMs >= this.#progressMs
-    claims.pace(this.#commitMs)
-    const context = {
-      state,
-      rules: this.#rules,
-      claims,
-      workerSession,
-      mayClaim: this.#mayClaim(workerSession) && localMs >= this.#resumeMs,
-      storesProgress,
-      correctedUsage: () => correctedUsage(state, claims, this.#id, workerSession),
-      onDone: (result: PlanResult) => {
-        if (storesProgress) this.#progressMs = localMs + progressEveryMs
-        this.#onPlanDone(result)
-      },
+    claims.pace(this.#commitMs, rules.concurrency)
+    const agenda = this.#agendaIn(workerSession, localMs >= this.#resumeMs)
+    // One slow commit says little about the next.
+    const commitMs =
+      Math.max(1, Math.min(this.#commitMs, this.#earlierCommitMs)) * 2 ** this.#lateCount
+    const onDone = (result: PlanResult): void => {
+      if (agenda.storesProgress) this.#progressMs = localMs + progressEveryMs
+      this.#onPlanDone(result)
     }
-    return new WorkerPlan(context, draft, session)
+    return new WorkerPlan(
+      { state, rules, claims, workerSession, agenda, commitMs, onDone },
+      draft,
+      session,
+    )
   }
 
   onRefused(error: unknown): void {
@@ -203,40 +219,57 @@ export class QueueWorker implements Participant {
     this.#resumeMs = clock.localMs + refusedMs
     if (isAboutSize(error)) claims.shed(storedError(error))
     // There will be no other session. The jobs are run again, as after a crash.
-    if (host.sessions.closing.aborted) claims.ended = []
+    if (host.sessions.closing.aborted) {
+      claims.forgetEnds(Infinity)
+      claims.stopped.clear()
+    }
     this.#wakeup.wake()
   }
 
+  #agendaIn(workerSession: WorkerSession | undefined, isResumed: boolean): Agenda {
+    return agendaOf({
+      state: this.#state,
+      rules: this.#rules,
+      claims: this.#claims,
+      workerId: this.#id,
+      workerSession,
+      mayClaim:
+        isResumed &&
+        workerSession !== undefined &&
+        this.#mayStart(workerSession) &&
+        workerSession.isCertain,
+      progressMs: this.#progressMs,
+    })
+  }
+
   #step(): void {
-    const [state, claims] = [this.#state, this.#claims]
-    const { localMs } = state.clock
-    this.#review(localMs)
+    const claims = this.#claims
+    const { localMs } = this.#state.clock
+    this.#abortRemoved()
+    this.#returnIfLate(localMs)
+    this.#startClaims()
     if (claims.isEmpty) {
       this.#busy?.end()
       this.#busy = undefined
     }
-    if (this.#drops.nextMs <= localMs) this.#drops.report(localMs)
-    let waitMs = Infinity
-    if (!this.#hasRequestedWrite) {
-      const facts = {
-        state,
-        claims,
-        rules: this.#rules,
-        workerId: this.#id,
-        workerSession: this.#workerSession,
-      }
-      const dueMs = waitMsOf(facts, this.#mayClaim(this.#workerSession), this.#progressMs)
-      waitMs = Math.max(dueMs, this.#resumeMs - localMs)
-      if (waitMs <= 0) void this.#requestWrite()
+    let nextMs = Math.min(this.#compactor.step(this.#workerSession), this.#tidyIfDue(localMs))
+    // A timer fires at its time, but a claim is late only after it.
+    nextMs = Math.min(nextMs, (claims.unstarted.first?.startByMs ?? Infinity) + 1)
+    if (!this.#isWriterAwake) {
+      const agenda = this.#agendaIn(this.#workerSession, true)
+      const waitMs = Math.max(agenda.waitMs, this.#resumeMs - localMs)
+      if (waitMs <= 0) void this.#wakeWriter()
+      else nextMs = Math.min(nextMs, localMs + waitMs)
+      // `maxRunMs` has its own reports.
+      const isWatched = agenda.isSaturated && this.#rules.maxRunMs === undefined
+      nextMs = Math.min(nextMs, this.#stalls.step(isWatched, localMs))
     }
-    const redueMs = (claims.unstarted.first?.claimedMs ?? Infinity) + maxPrefetchMs
-    const upkeepMs = Math.min(this.#compactor.step(this.#workerSession), this.#drops.nextMs)
-    this.#wakeAt(Math.min(waitMs > 0 ? localMs + waitMs : Infinity, redueMs, upkeepMs))
+    this.#wakeAt(nextMs)
   }
 
-  /** Starts the claims that have a slot, returns those that should not wait, and aborts those that were removed. */
-  #review(localMs: number): void {
-    const { unstarted, held } = this.#claims
+  /** Aborts the jobs that were removed. One that has not started, or was replaced before that, loses its data, and so is returned. */
+  #abortRemoved(): void {
+    const { held } = this.#claims
     for (const { job, place } of held.size > 0
       ? (this.#workerSession?.index?.discarded() ?? [])
       : []) {
@@ -247,41 +280,21 @@ export class QueueWorker implements Participant {
           claim.signal.abort(new CoordinationError('NO_NODE', `job ${idOf(claim)} was removed`))
       }
     }
-    while (unstarted.first !== undefined && this.#shouldRelease(unstarted.first, localMs))
-      this.#claims.end(unstarted.shift() as Claim, { type: 'released' })
-    while (this.#runnerCount < this.#rules.concurrency && unstarted.size > 0) void this.#runAll()
   }
 
-  /** Runs claimed jobs one after the other, in one of the slots. */
-  async #runAll(): Promise<void> {
-    const [{ clock }, claims] = [this.#state, this.#claims]
-    this.#runnerCount += 1
-    let { localMs } = clock
-    for (let claim; (claim = claims.unstarted.shift());) {
-      this.#stepCount += 1
-      if (this.#shouldRelease(claim, localMs)) claims.end(claim, { type: 'released' })
-      else {
-        const end = await runJob(claim, this.#context as RunContext)
-        const startMs = localMs
-        localMs = clock.localMs
-        claim.ranMs = localMs - startMs
-        claims.end(claim, end)
-        if (end.type === 'done') this.#failure = undefined
-        else if (end.type === 'failed' && end.retryMs === undefined)
-          this.#onFailed(claim, end.error, end.isInterrupted === true)
-      }
-      if (!this.#hasRequestedWrite) this.#wakeup.wake()
-    }
-    this.#runnerCount -= 1
+  /** Returns the claims that have not started, if the first of them should not. The others must not overtake it. */
+  #returnIfLate(localMs: number): void {
+    const claims = this.#claims
+    const { first } = claims.unstarted
+    if (first === undefined || !this.#shouldRelease(first, localMs)) return
+    if (localMs > first.startByMs && !first.isPrefetched) this.#lateCount += 1
+    claims.returnUnstarted()
+    this.#wakeup.wake()
   }
 
-  /** Returns true if a claim that has not started should be returned. */
-  #shouldRelease(
-    { workerSession, data, isPrefetched, claimedMs }: Claim,
-    localMs: number,
-  ): boolean {
-    if (data === undefined || !this.#mayStart(workerSession)) return true
-    return isPrefetched && localMs - claimedMs >= maxPrefetchMs
+  #shouldRelease({ workerSession, data, startByMs }: Claim, localMs: number): boolean {
+    if (data === undefined || localMs > startByMs || this.#claims.hasReturned) return true
+    return !this.#mayStart(workerSession)
   }
 
   /** Leaves out whether the session is certain, which takes a look at the clock. `runJob` has to check that anyway. */
@@ -290,14 +303,52 @@ export class QueueWorker implements Participant {
     return !workerSession.over.aborted && !this.#state.settings.value.isPaused
   }
 
-  #mayClaim(workerSession: WorkerSession | undefined): boolean {
-    return workerSession !== undefined && this.#mayStart(workerSession) && workerSession.isCertain
+  #startClaims(): void {
+    if (!this.#isStarting && this.#claims.unstarted.size > 0) void this.#startEach()
   }
 
-  async #requestWrite(): Promise<void> {
-    this.#hasRequestedWrite = true
-    await this.#dependencies.requestWrite().catch((error: unknown) => this.onRefused(error))
-    this.#hasRequestedWrite = false
+  /** Starts claims while there are free slots, one in each microtask. So a function that returns at once has its result encoded before the next starts. */
+  async #startEach(): Promise<void> {
+    const [{ clock }, { unstarted }, { pacer }] = [this.#state, this.#claims, this.#dependencies]
+    this.#isStarting = true
+    while (this.#runningCount < this.#rules.concurrency) {
+      while (pacer.pause !== undefined) await pacer.pause
+      const { localMs } = clock
+      this.#returnIfLate(localMs)
+      const claim = unstarted.shift()
+      if (claim === undefined) break
+      void this.#runClaim(claim, localMs)
+      await Promise.resolve()
+      pacer.onStarted(clock.localMs - localMs)
+    }
+    this.#isStarting = false
+  }
+
+  async #runClaim(claim: Claim, startMs: number): Promise<void> {
+    this.#runningCount += 1
+    this.#lateCount = 0
+    const end = await this.#scope.runInAsyncScope(runJob, undefined, claim, this.#context)
+    this.#runningCount -= 1
+    claim.ranMs = this.#state.clock.localMs - startMs
+    this.#claims.end(claim, end)
+    this.#dependencies.lingering.onEnded(claim)
+    if (end.type === 'done' && claim.job.hook === undefined) this.#failure = undefined
+    else if (end.type === 'failed' && end.retryMs === undefined)
+      this.#onFailed(claim, end.error, false)
+    else if (
+      end.type === 'interrupted' &&
+      claim.job.isLast === true &&
+      !isRevoked(claim.signal as LinkedSignal)
+    )
+      this.#onFailed(claim, end.error, true)
+    this.#startClaims()
+    if (!this.#isWriterAwake) this.#wakeup.wake()
+  }
+
+  async #wakeWriter(): Promise<void> {
+    this.#isWriterAwake = true
+    await this.#dependencies.wakeWriter().catch((error: unknown) => this.onRefused(error))
+    this.#isWriterAwake = false
     this.#wakeup.wake()
   }
 
@@ -308,27 +359,60 @@ export class QueueWorker implements Participant {
     if (claims.length > 0) this.#beginBusy()
     // They are returned, and would be claimed again at once.
     if (claims.some(({ data }) => data === undefined)) this.#resumeMs = clock.localMs + refusedMs
-    for (const one of failed) this.#onFailed(one, one.job.error, true)
-    this.#drops.add(dropped)
+    for (const one of failed)
+      this.#onFailed(one, one.job.hook === undefined ? one.job.error : undefined, true)
+    this.#dependencies.drops.add(dropped)
     this.#wakeup.wake()
   }
 
   #onCommit(commitMs: number): void {
     const { usage, clock } = this.#state
+    this.#earlierCommitMs = this.#commitCount === 0 ? commitMs : this.#commitMs
     this.#commitMs = commitMs
     if ((this.#commitCount += 1) % yielding.afterCount !== 0) return
-    if (Object.keys(usage.value.running).some((name) => !name.startsWith(this.#id)))
-      this.#resumeMs = Math.max(
-        this.#resumeMs,
-        clock.localMs + Math.min(yielding.forCount * Math.max(commitMs, 1), maxPrefetchMs),
-      )
+    if (Object.keys(usage.value.running).every((name) => name.startsWith(this.#id))) return
+    const pauseMs = Math.min(yielding.forCount * Math.max(commitMs, 1), yielding.maxMs)
+    this.#resumeMs = Math.max(this.#resumeMs, clock.localMs + pauseMs)
   }
 
-  /** Notes a final failure. `isUnreported` if no function has thrown its cause. */
-  #onFailed(job: JobRecord, cause: RecordedError | undefined, isUnreported: boolean): void {
+  /** Notes the final failure of a job or a hook. `isUnreported` if no function has thrown its cause. */
+  #onFailed(claim: JobRecord, cause: RecordedError | undefined, isUnreported: boolean): void {
     const { host, what } = this.#state
-    this.#failure = asNotice(jobFailedError(idOf(job), what, cause))
-    if (isUnreported) host.onError(this.#failure, `job ${idOf(job)} of ${what}`)
+    const error =
+      claim.job.hook === undefined
+        ? jobFailedError(idOf(claim), what, cause)
+        : hookFailedError(idOf(claim), what, cause)
+    this.#failure = asNotice(error)
+    if (isUnreported) host.onError(error, nameOf(claim, what))
+  }
+
+  #fullOfFailures(): CoordinationError | undefined {
+    const { what, settings } = this.#state
+    const { maxBytes } = settings.value
+    const bytes = this.#workerSession?.index?.finished.failedBytes ?? 0
+    if (bytes <= maxBytes / 2) return undefined
+    const message = `the failed jobs of ${what} take ${bytes} bytes, over half of its maxBytes of ${maxBytes}, and a full queue refuses new jobs: retry or remove them, or give the worker onFailed`
+    return new CoordinationError('LIMIT_EXCEEDED', message)
+  }
+
+  /** Returns the local time at which to call this again. */
+  #tidyIfDue(localMs: number): number {
+    const workerSession = this.#workerSession
+    if (workerSession?.index?.isEmpty !== true || workerSession.over.aborted) {
+      this.#tidyMs = undefined
+      return Infinity
+    }
+    this.#tidyMs ??= localMs + emptyMs
+    if (localMs < this.#tidyMs) return this.#tidyMs
+    void this.#tidy(workerSession)
+    return (this.#tidyMs = Infinity)
+  }
+
+  /** Deletes the buckets of an empty queue. If that fails, they only cost room. */
+  async #tidy({ session, index }: WorkerSession): Promise<void> {
+    const { layout, settings } = this.#state
+    if (settings.value.format > 1 && index?.isEmpty === true)
+      await deleteBuckets(session, layout, settings.version).catch(() => undefined)
   }
 
   /** Lets the grace period of a shutdown wait until the last end is stored. */
@@ -343,7 +427,7 @@ export class QueueWorker implements Participant {
   async #drain(): Promise<void> {
     do {
       await this.#busy?.ended
-      await this.#dependencies.requestWrite()
+      await this.#dependencies.wakeWriter()
     } while (this.#busy !== undefined)
   }
 
@@ -351,8 +435,8 @@ export class QueueWorker implements Participant {
   #wakeAt(atMs: number): void {
     if (atMs >= (this.#timer?.atMs ?? Infinity)) return
     this.#timer?.cancel()
-    const waitMs = Math.max(1, Math.ceil(atMs - this.#state.clock.localMs))
-    const cancel = startTimer(this.#state.host.sessions.clock, waitMs, () => {
+    const { clock, timers } = this.#state
+    const cancel = startTimer(timers, Math.max(1, Math.ceil(atMs - clock.localMs)), () => {
       this.#timer = undefined
       this.#wakeup.wake()
     })
@@ -360,6 +444,7 @@ export class QueueWorker implements Participant {
   }
 
   #contextWith(supervisor: Supervisor): RunContext {
+    const claims = this.#claims
     return {
       state: this.#state,
       rules: this.#rules,
@@ -367,8 +452,13 @@ export class QueueWorker implements Participant {
       supervisor,
       update: this.#dependencies.update,
       onProgress: (claim) => {
-        if (this.#claims.progressed.size === 0) this.#wakeup.wake()
-        this.#claims.progressed.add(claim)
+        if (claims.progressed.size === 0) this.#wakeup.wake()
+        claims.progressed.add(claim)
+        claims.eventCount += 1
+      },
+      onStopped: (claim) => {
+        claims.stopped.add(claim)
+        this.#wakeup.wake()
       },
     }
   }

@@ -35,6 +35,11 @@ export class Account {
     return this.#receipt
   }
 
+  /** True once the writer has needed a receipt. One that never writes leaves no znode behind. */
+  get isOpened(): boolean {
+    return this.#path !== undefined
+  }
+
   get bytes(): number {
     return this.#lastRead.totalBytes + this.#ownBytes - this.#lastRead.ownBytes
   }
@@ -55,6 +60,11 @@ export class Account {
   /** Notes that the receipt may have changed. */
   forget(): void {
     this.#receipt = undefined
+  }
+
+  /** Notes that the size may have changed by much, as in a restore. */
+  forgetSize(): void {
+    this.#lastRead = { ...this.#lastRead, atMs: -Infinity }
   }
 
   /** Returns true if `measure` must be awaited before this much is added. */

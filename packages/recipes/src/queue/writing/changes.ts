@@ -2,10 +2,22 @@
 import { CoordinationError } from '@conclave/core'
 import type { CheckedJob } from '../arguments.ts'
 import { formatPlace, parsePlace, type JobPlace } from '../format/layout.ts'
-import { isSparse, stateOf, weightOf, type Job, type JobTerms } from '../format/job-batch.ts'
+import {
+  holdsId,
+  isClaimed,
+  isSparse,
+  stateOf,
+  weightOf,
+  type JobRecord,
+  type JobTerms,
+} from '../format/job-batch.ts'
 import { discarded } from '../transitions.ts'
 import type { AddedJob, QueueJobState } from '../types.ts'
 import type { Draft } from './draft.ts'
+import type { Room } from './evictor.ts'
+
+/** What a change returns if it has done nothing, and must be applied to the next draft. */
+export const deferred = Symbol('deferred')
 
 /** What a change can know beside the draft. */
 export interface ChangeContext {
@@ -16,6 +28,10 @@ export interface ChangeContext {
   readonly bytes: number
   /** Returns the data of a failed job, for a change with `needsData`. */
   readonly dataOf: (place: JobPlace) => Uint8Array | undefined
+  /** Deletes finished jobs of this size from the draft. */
+  readonly makeRoom: (bytes: number) => Room
+  /** Returns the place of a job if its add has rejected, although it was stored, and this one repeats it. */
+  readonly placeOfRepeated: (job: CheckedJob) => JobPlace | undefined
 }
 
 /** One call's part of a transaction. */
@@ -30,7 +46,7 @@ export interface Change<Result = unknown> {
   readonly batch?: string
   /** True if nobody waits for it. It is the first to fail when its transaction is refused. */
   readonly isOptional?: true
-  readonly apply: (draft: Draft, context: ChangeContext) => Result
+  readonly apply: (draft: Draft, context: ChangeContext) => Result | typeof deferred
 }
 
 export interface PlacedJob extends AddedJob {
@@ -52,6 +68,7 @@ export function addJobs(adds: readonly CheckedJob[]): Change<Admitted> {
       for (const job of adds) {
         if (placed.length > 0 && !draft.hasRoomFor(job.data.length)) break
         const result = addJob(draft, job, context)
+        if (result === 'later') return placed.length === 0 ? deferred : { placed }
         if (typeof result === 'number')
           return { placed, refusal: fullError(draft, result, context) }
         placed.push(result)
@@ -62,27 +79,45 @@ export function addJobs(adds: readonly CheckedJob[]): Change<Admitted> {
 }
 
 /** Returns the size that the job needs if the queue is too full for it. */
-function addJob(draft: Draft, job: CheckedJob, context: ChangeContext): PlacedJob | number {
+function addJob(
+  draft: Draft,
+  job: CheckedJob,
+  context: ChangeContext,
+): PlacedJob | number | 'later' {
   const { data, priority, terms } = job
   const { id, isAwaited } = terms
   const found = id === undefined ? undefined : foundAt(draft, draft.holderOf(id))
-  const isTaken = found?.state !== undefined && found.state !== 'failed'
+  const isTaken =
+    found?.state !== undefined && found.state !== 'failed' && found.job.fate === undefined
   if (id !== undefined && isTaken && !job.replaces) {
     if (isAwaited === true && found.job.isAwaited !== true)
       draft.put(found.place, { ...found.job, isAwaited })
     return { id, isNew: false, place: found.place }
   }
+  const repeated = context.placeOfRepeated(job)
+  if (id !== undefined && repeated !== undefined) return { id, isNew: false, place: repeated }
   const bytes = data.length + weightOf(terms)
-  if (context.bytes + draft.growth.bytes + bytes > context.maxBytes) return bytes
+  const lackingBytes = context.bytes + draft.growth.bytes + bytes - context.maxBytes
+  if (lackingBytes > 0) {
+    const room = context.makeRoom(lackingBytes)
+    // The holder of the id may be among the jobs that have gone.
+    if (room === 'made') return addJob(draft, job, context)
+    return room === 'later' ? room : bytes
+  }
   const place = draft.add(data, priority, found ? takeOver(draft, found, terms) : terms)
   return { id: id ?? formatPlace(place), isNew: !isTaken, place }
 }
 
 /** Takes the id from its holder, and returns the terms of the job that follows it. */
 function takeOver(draft: Draft, { place, job, state }: Found, terms: JobTerms): JobTerms {
+  if (job.fate !== undefined) {
+    draft.put(place, { ...job, keepsId: undefined })
+    return { ...terms, after: formatPlace(place) }
+  }
   // A call of `run` may not have read the result yet, and must not get that of the next job.
   const isUnread = job.state === 'done' && job.isAwaited === true
-  if (state === 'failed') draft.put(place, { ...job, id: undefined })
+  if (state === 'failed')
+    draft.put(place, { ...job, id: undefined, formerId: job.formerId ?? job.id })
   else if (isUnread) draft.put(place, { ...job, id: undefined, keepMs: undefined })
   else draft.put(place, discarded(job, 'replaced'))
   if (state === undefined || state === 'failed' || state === 'done') return terms
@@ -92,7 +127,7 @@ function takeOver(draft: Draft, { place, job, state }: Found, terms: JobTerms): 
 
 function fullError(draft: Draft, jobBytes: number, context: ChangeContext): CoordinationError {
   const { what, bytes, maxBytes } = context
-  const message = `${what} has no room for a job of ${jobBytes} bytes: it holds ${bytes + draft.growth.bytes} bytes, and maxBytes is ${maxBytes}; let the workers catch up, or raise maxBytes. Failed jobs count for 14 days: retry them, or call clear({ state: 'failed' })`
+  const message = `${what} has no room for a job of ${jobBytes} bytes: it holds ${bytes + draft.growth.bytes} bytes, and maxBytes is ${maxBytes}; let the workers catch up, or raise maxBytes. Failed jobs count too: retry them, or call clear({ state: 'failed' })`
   return new CoordinationError('LIMIT_EXCEEDED', message)
 }
 
@@ -103,12 +138,23 @@ export function removeJob(id: string): Change<boolean> {
     apply(draft) {
       const found = find(draft, id)
       if (found?.state === undefined) return false
-      const replaced = foundAt(draft, parsePlace(found.job.after ?? ''))
-      for (const { place, job } of replaced ? [found, replaced] : [found])
-        draft.put(place, discarded(job, 'removed'))
+      remove(draft, found, 'removed')
       return true
     },
   }
+}
+
+/**
+ * Removes a job, and gives this `fate` to the running one that it has replaced. Whichever of them is running keeps the id, so
+ * that a new job with that id waits for its end.
+ */
+function remove(draft: Draft, { place, job }: JobRecord, fate?: 'removed'): void {
+  const keepsId = draft.format > 1 && holdsId(job)
+  draft.put(place, discarded(job, 'removed', keepsId))
+  const replaced = foundAt(draft, parsePlace(job.after ?? ''))
+  if (replaced?.job.fate === undefined) return
+  const inherits = keepsId && !isClaimed(job) && replaced.job.id === job.id
+  draft.put(replaced.place, discarded(replaced.job, fate ?? replaced.job.fate, inherits))
 }
 
 /** A failed job is added anew with its id. In its old place it would overtake the jobs of its key that have started. */
@@ -125,10 +171,12 @@ export function retryJob(id: string): Change<boolean> {
       }
       const data = found?.state === 'failed' ? dataOf(found.place) : undefined
       if (found === undefined || data === undefined) return false
-      const { key, keepMs, retry } = found.job
+      const { formerId, key, keepMs, retry } = found.job
+      // Its hook may be running.
+      const after = isClaimed(found.job) ? formatPlace(found.place) : undefined
       const priority = draft.batch(found.place.batch)?.priority ?? 0
-      draft.put(found.place, undefined)
-      draft.add(data, priority, { id, key, keepMs, retry })
+      draft.put(found.place, discarded(found.job, 'replaced'))
+      draft.add(data, priority, { id, formerId, key, keepMs, retry, after })
       return true
     },
   }
@@ -143,8 +191,40 @@ export function clearBatch(batch: string, state: QueueJobState): Change<number> 
       const createdMs = draft.createdMsOf(batch)
       const jobs = draft.batch(batch)?.jobs ?? []
       const cleared = jobs.filter((job) => stateOf(job, createdMs, draft.nowMs) === state)
-      for (const job of cleared) draft.put({ batch, at: job.at }, discarded(job, 'removed'))
+      for (const { at } of cleared) remove(draft, foundAt(draft, { batch, at }) as Found)
       return cleared.length
+    },
+  }
+}
+
+/** Deletes the jobs of one batch for good, even claimed ones: all of them, or only those that no call shows. */
+export function purgeBatch(batch: string, dropsJobs: boolean): Change<undefined> {
+  return {
+    batch,
+    bytes: 0,
+    apply(draft) {
+      const createdMs = draft.createdMsOf(batch)
+      const jobs = draft.batch(batch)?.jobs ?? []
+      const purged = jobs.filter(
+        (job) => dropsJobs || stateOf(job, createdMs, draft.nowMs) === undefined,
+      )
+      for (const { at } of purged) draft.put({ batch, at }, undefined)
+      return undefined
+    },
+  }
+}
+
+/** Notes that the only call of `run` has read the result of a job. */
+export function releaseResult(place: JobPlace): Change<undefined> {
+  return {
+    batch: place.batch,
+    bytes: 0,
+    isOptional: true,
+    apply(draft) {
+      const found = foundAt(draft, place)
+      if (found?.job.state === 'done')
+        draft.put(place, found.state && { ...found.job, isAwaited: undefined })
+      return undefined
     },
   }
 }
@@ -171,7 +251,8 @@ export function updateData(place: JobPlace, worker: string, data: Uint8Array): C
     bytes: data.length,
     apply(draft) {
       const job = draft.job(place)
-      if (job?.state !== 'running' || job.worker !== worker || job.fate === 'removed') return false
+      if (job === undefined || !isClaimed(job) || job.worker !== worker || job.fate === 'removed')
+        return false
       draft.attach(place, 'data', data)
       draft.put(place, { ...job, dataBytes: data.length })
       return true
@@ -179,9 +260,7 @@ export function updateData(place: JobPlace, worker: string, data: Uint8Array): C
   }
 }
 
-interface Found {
-  readonly place: JobPlace
-  readonly job: Job
+interface Found extends JobRecord {
   readonly state: QueueJobState | undefined
 }
 
@@ -190,7 +269,7 @@ function find(draft: Draft, id: string): Found | undefined {
   const holder = foundAt(draft, draft.holderOf(id))
   if (holder !== undefined) return holder
   const found = foundAt(draft, parsePlace(id))
-  return found?.job.id === undefined ? found : undefined
+  return holdsId(found?.job) ? undefined : found
 }
 
 function foundAt(draft: Draft, place: JobPlace | undefined): Found | undefined {

@@ -26,6 +26,8 @@ export interface DraftBasis {
   readonly nowMs: number
   /** The size that an operation adds to a transaction, beside its data. */
   readonly operationBytes: number
+  /** The format of the queue. */
+  readonly format: number
   readonly batch: (name: string) => JobBatch | undefined
   /** Returns true if a batch was just read, whether it exists or not. */
   readonly wasRead: (name: string) => boolean
@@ -58,6 +60,7 @@ export interface DraftedAttachment extends DraftedValue<Uint8Array> {
 
 export class Draft {
   readonly nowMs: number
+  readonly format: number
   readonly batches = new Map<string, DraftedBatch>()
   readonly ids = new Map<string, DraftedValue<JobPlace>>()
   readonly attachments = new Map<string, DraftedAttachment>()
@@ -77,6 +80,7 @@ export class Draft {
   constructor(basis: DraftBasis) {
     this.#basis = basis
     this.nowMs = basis.nowMs
+    this.format = basis.format
   }
 
   /** Returns true if the transaction can take a change with this much data. An empty one takes any. */
@@ -136,6 +140,7 @@ export class Draft {
     const index = batch.jobs.findIndex(({ at }) => at === place.at)
     const old = batch.jobs[index] as Job
     if (holdsId(old) && !holdsId(next)) this.#releaseId(old.id, place)
+    else if (holdsId(next) && !holdsId(old)) this.#setId(next.id, place)
     const growthBytes = (next === undefined ? 0 : weightOf(next)) - weightOf(old)
     this.growth.bytes += growthBytes
     if (next !== undefined) {
@@ -221,11 +226,18 @@ export class Draft {
 }
 
 /** The most that a claim or an end without an error adds to the JSON of a job. */
-const claimBytes = 100
+const claimBytes = 140
 
 /** Returns an upper bound of the size of a job's JSON. A character takes at most six bytes there. */
-function textBytesOf({ id = '', key = '', progress = '', error, retry }: Job): number {
+function textBytesOf({
+  id = '',
+  formerId = '',
+  key = '',
+  progress = '',
+  error,
+  retry,
+}: Job): number {
   const errorBytes = error === undefined ? 0 : 3 * JSON.stringify(error).length
-  const rest = retry === undefined ? 120 : 200
-  return rest + 6 * (id.length + key.length) + progress.length + errorBytes
+  const rest = retry === undefined ? 120 : 220
+  return rest + 6 * (id.length + formerId.length + key.length) + progress.length + errorBytes
 }

@@ -7,6 +7,22 @@ import type { Batches } from '../reading/batches.ts'
 import type { Draft } from './draft.ts'
 
 /**
+ * Marks a transaction as one that adds jobs, so that the leader spares the reserves of its memory. The mark is a second check
+ * of the znode that the transaction checks next. `isBacklog` of the core's growth-limit.ts reads it, and ZooKeeper accepts it.
+ */
+export function markAsBacklog(txn: Transaction, root: string): void {
+  txn.check(root, -1)
+}
+
+/** Yields the paths of the znodes that the draft creates, as far as their buckets may be missing. */
+export function* createdPaths(layout: QueueLayout, draft: Draft): Generator<string> {
+  for (const { name, stored, jobs } of draft.batches.values())
+    if (stored === undefined && jobs.length > 0) yield* [layout.batch(name), layout.data(name)]
+  for (const [id, { wasStored, value }] of draft.ids)
+    if (!wasStored && value !== undefined) yield layout.id(id)
+}
+
+/**
  * Adds the writes of batches, ids and attachments. Returns a function that gives the batches as they are after the
  * commit, from the stat of a znode that the transaction has set.
  */

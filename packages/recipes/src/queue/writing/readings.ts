@@ -35,7 +35,8 @@ export async function read(
   const batches = await readBatches(session, layout, names, wanted.ids.length > 0 ? {} : latest)
   const jobOf = ({ batch, at }: JobPlace) => jobAt(batches.get(batch)?.jobs, at)
 
-  const replaced = named.flatMap((place) => parsePlace(jobOf(place)?.after ?? '')?.batch ?? [])
+  const jobs = [...batches.values()].flatMap((batch) => batch?.jobs ?? [])
+  const replaced = jobs.flatMap(({ after }) => (after && parsePlace(after)?.batch) ?? [])
   const unread = replaced.filter((name) => !batches.has(name))
   for (const [name, batch] of await readBatches(session, layout, unread)) batches.set(name, batch)
 

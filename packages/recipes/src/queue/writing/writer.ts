@@ -4,21 +4,26 @@
  */
 import { Buffer } from 'node:buffer'
 import type { ReadResult, Session, Stat, Transaction } from '@conclave/core'
-import { isEnding, isMemoryFull } from '../../support/error-codes.ts'
+import { codeOf, isAboutSize, isEnding, isMemoryFull } from '../../support/error-codes.ts'
 import { isTransient } from '../../support/writes/retry.ts'
 import type { BatchWriter, Lane, QueuedWrite } from '../../support/writes/write-queue.ts'
 import { receiptIfApplied, type Receipt } from '../../table/receipt.ts'
+import type { CheckedJob } from '../arguments.ts'
 import { formatPlace, batchNamer } from '../format/layout.ts'
-import { jobOverheadBytes, type JobBatch } from '../format/job-batch.ts'
+import { DropReports } from '../drop-reports.ts'
+import { holdsId, jobAt, jobOverheadBytes, type JobBatch } from '../format/job-batch.ts'
 import type { QueueState } from '../queue-state.ts'
 import { yieldToEventLoop, type Batches } from '../reading/batches.ts'
 import { Account } from './account.ts'
-import type { Change, ChangeContext } from './changes.ts'
+import { Buckets } from './buckets.ts'
+import { deferred, type Admitted, type Change, type ChangeContext } from './changes.ts'
 import { Conflicts } from './conflicts.ts'
 import { Draft } from './draft.ts'
-import { addOperations } from './operations.ts'
+import { Evictor } from './evictor.ts'
+import { addOperations, createdPaths, markAsBacklog } from './operations.ts'
 import { noReadings, read, type Readings } from './readings.ts'
-import { isAboutSize, withoutOperation } from './refusals.ts'
+import { withoutOperation } from './refusals.ts'
+import { UnansweredAdds } from './unanswered-adds.ts'
 
 /** The calls of one transaction have at most this many jobs, and beyond the first call this much data. */
 export const transactionLimits = { jobCount: 1_024, bytes: 256 * 1024, retryCount: 16 }
@@ -27,8 +32,8 @@ const maxPassesWithoutWrite = 100
 
 /** A worker, as the writer sees it. */
 export interface Participant {
-  /** Resolves when the jobs that end without waiting for anything have ended, so that the next plan has their ends. */
-  quiet(): Promise<void>
+  /** True while it has claims that have not ended. */
+  readonly isBusy: boolean
   /** Returns the batches that its plan needs, and that it does not know. */
   unknownBatches(): string[]
   batch(name: string): JobBatch | undefined
@@ -62,10 +67,18 @@ interface PlannedWrite {
 export class QueueWriter implements BatchWriter<Change, unknown> {
   /** There are two only while one is stopping. */
   readonly workers = new Set<Participant>()
+  readonly drops: DropReports
+  readonly unanswered: UnansweredAdds
   readonly #state: QueueState
+  readonly #buckets: Buckets
+  readonly #evictor: Evictor
   readonly #account: Account
   readonly #nameBatch: () => string
-  #isLoaded = false
+  /** The session in which the queue was last loaded; `undefined` after a conflict. */
+  #loadedIn: Session | undefined
+  #session: Session | undefined
+  /** The places of the last readings that an id has named, although their jobs did not hold it. */
+  #missed: readonly string[] = []
   /** False while adds find their ids free. A taken one then shows as a conflict, and the usual add needs no read. */
   #readsIds = false
   /** The batches of the last draft that met a conflict. */
@@ -78,21 +91,36 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
   constructor(state: QueueState) {
     const { clock, entropy } = state.host.sessions
     this.#state = state
+    this.drops = new DropReports(state)
+    this.unanswered = new UnansweredAdds(state.clock)
+    this.#buckets = new Buckets(state.layout)
+    this.#evictor = new Evictor(state)
     this.#account = new Account(state.layout)
     this.#nameBatch = batchNamer(() => clock.now(), entropy.id())
   }
 
   async write(lane: Lane<Change, unknown>, session: Session, signal: AbortSignal): Promise<void> {
-    for (const worker of this.workers) await worker.quiet()
+    const { clock } = this.#state.host.sessions
+    // The jobs that end in this turn of the event loop share one transaction.
+    if (this.workers.values().some(({ isBusy }) => isBusy)) await yieldToEventLoop(clock)
     const calls = nextCallsOf(lane.waiting)
-    const receipt = await this.#prepare(session, calls)
-    const readings = await this.#read(session, calls)
+    await this.#prepare(session, calls)
+    const evictable = this.#evictor.isWanted ? await this.#evictor.prepare(session) : undefined
+    const readings = await this.#read(session, calls, evictable)
+    if (this.#areOutdated(readings)) return
+    this.#evictor.begin(evictable !== undefined)
     const planned = this.#plan(session, calls, readings)
     const { draft } = planned
     if (draft.batches.size === 0 && draft.usage === undefined) {
       await this.#finish(planned, undefined)
       this.#writelessCount = (this.#writelessCount + 1) % maxPassesWithoutWrite
-      if (this.#writelessCount === 0) await yieldToEventLoop(this.#state.host.sessions.clock)
+      if (this.#writelessCount === 0) await yieldToEventLoop(clock)
+      return
+    }
+    const { receipt } = this.#account
+    // The draft could be outdated after this wait, so the next pass plans again.
+    if (receipt === undefined) {
+      await this.#account.open(this.#state.dependenciesIn(session))
       return
     }
     try {
@@ -101,35 +129,51 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       if (isTransient(error) || isEnding(error) || session.alive.aborted) throw error
       lane.onAnswered()
       if (isMemoryFull(error)) lane.onMemoryFull()
-      if (this.#conflicts.isWorthRetry(error)) await this.#onConflict(draft, signal)
+      if (this.#conflicts.isWorthRetry(error)) await this.#onConflict(draft, error, signal)
       else this.#onRefused(planned, withoutOperation(error, this.#state.layout.root))
     }
   }
 
-  /** Loads the settings, the receipt and the size, as far as they are not known well enough. */
-  async #prepare(session: Session, calls: readonly Call[]): Promise<Receipt> {
-    const [state, account] = [this.#state, this.#account]
-    let addedBytes = 0
-    for (const { item } of calls)
+  /** Loads the settings, the receipt, the buckets and the size, as far as they are not known well enough. */
+  async #prepare(session: Session, calls: readonly Call[]): Promise<void> {
+    const [state, account, buckets] = [this.#state, this.#account, this.#buckets]
+    if (session !== this.#session) {
+      this.#session = session
+      account.forget()
+      account.forgetSize()
+      buckets.forget()
+    }
+    let [addedBytes, createsJobs] = [0, false]
+    for (const { item } of calls) {
       if (item.adds !== undefined) addedBytes += item.bytes + item.adds.length * jobOverheadBytes
-    if (!this.#isLoaded || (addedBytes > 0 && state.hasUnstoredOptions))
-      await state.load(session, addedBytes > 0)
-    this.#isLoaded = true
-    const receipt = account.receipt ?? (await account.open(state.dependenciesIn(session)))
+      createsJobs ||= item.adds !== undefined || item.needsData === true
+    }
+    const role = this.workers.size > 0 ? 'worker' : addedBytes > 0 ? 'producer' : 'operator'
     const { localMs } = state.clock
+    if (this.#loadedIn !== session || state.optionsDueMs(role) <= localMs) {
+      this.#loadedIn = undefined
+      if (!(await state.load(session, role))) return
+      this.#loadedIn = session
+    }
+    if (account.receipt === undefined && (addedBytes > 0 || account.isOpened))
+      await account.open(state.dependenciesIn(session))
+    if (createsJobs && !buckets.areKnown) await buckets.read(session)
     const { maxBytes } = state.settings.value
     if (addedBytes > 0 && account.isStale(addedBytes, maxBytes, localMs))
       await account.measure(session, localMs)
     // A full queue must not refuse a job that it already has.
-    if (account.bytes + 2 * addedBytes > maxBytes) this.#readsIds = true
-    return receipt
+    if (account.bytes + 2 * addedBytes > maxBytes || !this.unanswered.isEmpty) this.#readsIds = true
   }
 
-  async #read(session: Session, calls: readonly Call[]): Promise<Readings> {
+  async #read(
+    session: Session,
+    calls: readonly Call[],
+    evictable: readonly string[] = [],
+  ): Promise<Readings> {
     const { layout, clock } = this.#state
     const wanted = {
       ids: [] as string[],
-      batches: [...this.#conflicted],
+      batches: [...this.#conflicted, ...evictable],
       dataOfIds: [] as string[],
     }
     for (const worker of this.workers) wanted.batches.push(...worker.unknownBatches())
@@ -145,15 +189,26 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     this.#conflicted = []
     if (wanted.ids.length > 0) this.#readsIds = readings.places.size > 0
     if (isNeeded) for (const worker of this.workers) worker.onBatches(readings.batches)
-    if (readings.batches.size + this.workers.size > 0 && !clock.isKnown(session))
-      await clock.learn(session)
+    const needsTime = this.workers.size > 0 || readings.batches.values().some(Boolean)
+    if (needsTime && !clock.isKnown(session)) await clock.learn(session)
     return readings
+  }
+
+  /** Returns true if an id has moved to another job since it was read. One that names the same wrong place twice is broken. */
+  #areOutdated({ places, batches }: Readings): boolean {
+    if (places.size === 0) return false
+    const earlier = this.#missed
+    this.#missed = [...places.values()]
+      .filter(({ batch, at }) => !holdsId(jobAt(this.#latest(batch, batches)?.jobs, at)))
+      .map(formatPlace)
+    return this.#missed.some((place) => !earlier.includes(place))
   }
 
   #plan(session: Session, calls: readonly Call[], readings: Readings): PlannedWrite {
     const { layout, clock, settings, what } = this.#state
     const draft = new Draft({
       nowMs: Math.floor(clock.earliestMs),
+      format: settings.value.format,
       operationBytes: Buffer.byteLength(layout.root) + 200,
       batch: (name) => this.#latest(name, readings.batches),
       wasRead: (name) => readings.batches.has(name),
@@ -165,6 +220,8 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       maxBytes: settings.value.maxBytes,
       bytes: this.#account.bytes,
       dataOf: (place) => readings.data.get(formatPlace(place)),
+      makeRoom: (bytes) => this.#evictor.makeRoom(draft, bytes),
+      placeOfRepeated: (job) => this.unanswered.placeOf(job),
     }
     const plans = Array.from(this.workers, (worker) => worker.beginPlan(draft, session))
     const results = new Map<Call, unknown>()
@@ -172,7 +229,9 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     if (!this.#isCallsFirst) for (const plan of plans) plan.planEnds()
     for (const one of waiting) {
       if (!draft.hasRoomFor(writtenBytesOf(one.item, readings))) break
-      results.set(one, one.item.apply(draft, context))
+      const result = one.item.apply(draft, context)
+      if (result === deferred) break
+      results.set(one, result)
     }
     if (this.#isCallsFirst) for (const plan of plans) plan.planEnds()
     this.#isCallsFirst = !this.#isCallsFirst && results.size === 0 && waiting.length > 0
@@ -201,13 +260,13 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     const { layout, clock } = state
     const { draft, plans, results } = planned
     const txn = session.txn()
-    // Two checks of one znode ask the leader to spare the reserves of memory. The core's growth-limit.ts reads them.
-    if (draft.hasAdds) txn.check(layout.root, -1)
+    if (draft.hasAdds) markAsBacklog(txn, layout.root)
     txn.check(layout.root, state.settings.version)
     const data = account.record(txn, receipt, draft.growth)
     const usage = draft.usage === undefined ? undefined : Buffer.from(draft.usage)
     const usageVersion = state.usage.version
     if (usage !== undefined) txn.set(layout.usage, usage, usageVersion)
+    if (draft.hasAdds) this.#buckets.create(txn, createdPaths(layout, draft))
     const batchesAfter = addOperations(txn, layout, draft)
     for (const plan of plans) plan.onSending(txn)
 
@@ -235,17 +294,25 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
 
   async #finish({ plans, results }: PlannedWrite, commit: Stat | undefined): Promise<void> {
     for (const plan of plans) await plan.onCommitted(commit)
-    for (const [{ call }, result] of results) call.resolve(result)
+    this.drops.add(this.#evictor.onCommitted())
+    const hasUnanswered = !this.unanswered.isEmpty
+    for (const [{ call, item }, result] of results) {
+      if (item.adds !== undefined && (hasUnanswered || call.isSettled))
+        for (const [at, { place }] of (result as Admitted).placed.entries())
+          this.unanswered.onApplied(item.adds[at] as CheckedJob, place, !call.isSettled)
+      call.resolve(result)
+    }
   }
 
-  async #onConflict(draft: Draft, signal: AbortSignal): Promise<void> {
-    const { clock, entropy } = this.#state.host.sessions
-    this.#isLoaded = false
+  async #onConflict(draft: Draft, error: unknown, signal: AbortSignal): Promise<void> {
+    const { timers, host } = this.#state
+    this.#loadedIn = undefined
+    if (codeOf(error) !== 'BAD_VERSION') this.#buckets.forget()
     this.#account.forget()
     this.#readsIds = true
     this.#conflicted = [...draft.batches.values()].flatMap(({ stored }) => stored?.name ?? [])
     const { backoffMs } = this.#conflicts
-    if (backoffMs > 0) await clock.sleep(backoffMs * entropy.fraction(), signal)
+    if (backoffMs > 0) await timers.sleep(backoffMs * host.sessions.entropy.fraction(), signal)
   }
 
   /** Fails as little as explains a refusal, such as one for memory or a quota. The rest is sent again without it. */

@@ -198,6 +198,8 @@ export class Lane<
   #wokenCount = 0
   /** The batch that is in flight, or whose outcome is unknown. */
   #sent: { readonly calls: readonly PendingCall<Result>[]; readonly find: FindOutcome } | undefined
+  /** Set from `wake` until the pass that it has asked for begins. */
+  #wakeup: PromiseWithResolvers<void> | undefined
 
   constructor(
     path: string,
@@ -247,6 +249,16 @@ export class Lane<
   }
 
   /**
+   * Runs the writer even if no call waits, for one that has work of its own. Resolves after a pass that begins after this
+   * call, and rejects if that pass fails. The pass may only have learned the outcome of an earlier batch.
+   */
+  wake(): Promise<void> {
+    const { promise } = (this.#wakeup ??= Promise.withResolvers())
+    if (!this.isBusy) void this.#writeAll()
+    return promise
+  }
+
+  /**
    * Counts a settled call, and compacts the queue now and then. During an outage, nothing else frees timed-out calls.
    */
   onSettled(): void {
@@ -255,11 +267,18 @@ export class Lane<
     if (this.#settledCount > this.#writes.length / 2) this.#dropSettled()
   }
 
+  get #hasWork(): boolean {
+    return this.waiting.length > 0 || this.#sent !== undefined || this.#wakeup !== undefined
+  }
+
   async #writeAll(): Promise<void> {
     const sessions = this.#sessions
     const { clock, entropy, drained } = sessions
+    let wakeup: PromiseWithResolvers<void> | undefined
     const step = (session: Session): Promise<void> =>
-      retry({ session, clock, entropy }, () => this.#step(session, drained.signal))
+      retry({ session, clock, entropy }, () =>
+        this.#step(session, drained.signal, wakeup !== undefined),
+      )
     const write = (): Promise<void> =>
       isInOutage(sessions)
         ? outageEnd(sessions, clock, drained).then(write)
@@ -267,9 +286,13 @@ export class Lane<
     this.isBusy = true
     do {
       this.#wokenCount = 0
+      wakeup = this.#wakeup
+      this.#wakeup = undefined
       try {
         await (this.#admission?.run((wait) => wait(drained), write) ?? write())
+        wakeup?.resolve()
       } catch (error) {
+        wakeup?.reject(error)
         for (const { call } of this.waiting) call.fail(error)
         this.#sent = undefined
         sessions.interruptions?.onFailure()
@@ -277,16 +300,16 @@ export class Lane<
       // Yield, so that the callers of this batch can submit their next calls, and share a batch again.
       if (this.#wokenCount > 1)
         for (let count = 0; count < yieldCount; count += 1) await Promise.resolve()
-    } while (this.waiting.length > 0 || this.#sent !== undefined)
+    } while (this.#hasWork)
     this.isBusy = false
   }
 
   /** Learns the outcome of the last batch if that is unknown, and otherwise writes the next one. */
-  async #step(session: Session, signal: AbortSignal): Promise<void> {
+  async #step(session: Session, signal: AbortSignal, isWoken: boolean): Promise<void> {
     const lost = this.#sent
     try {
       if (lost !== undefined) await lost.find(session)
-      else if (this.waiting.length > 0) await this.writer.write(this, session, signal)
+      else if (isWoken || this.waiting.length > 0) await this.writer.write(this, session, signal)
       if (this.#sent !== undefined) this.#timeouts.onAnswer()
     } catch (error) {
       if (lost === undefined) {

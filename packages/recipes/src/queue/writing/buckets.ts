@@ -1,0 +1,72 @@
+/** Creates the buckets of a queue at their first write, and deletes them once the queue is empty. Format 1 always has all of them. */
+import type { Session, Transaction } from '@conclave/core'
+import { parentOf } from '@conclave/core/internal'
+import { ignoring } from '../../support/error-codes.ts'
+import { bucketCount, bucketsOf, type QueueLayout } from '../format/layout.ts'
+
+/**
+ * A folder that needs more buckets than this gets all at once, because each creation can cost the other writers a conflict.
+ * An empty queue keeps this many.
+ */
+const fewCount = 3
+
+/** What one writer knows of the buckets. A stale view causes a conflict. */
+export class Buckets {
+  readonly #layout: QueueLayout
+  /** The buckets that exist; `all` if none is missing. */
+  #known: ReadonlySet<string> | 'all' | undefined
+
+  constructor(layout: QueueLayout) {
+    this.#layout = layout
+  }
+
+  /** False if `read` must be awaited before `create`. */
+  get areKnown(): boolean {
+    return this.#known !== undefined
+  }
+
+  async read(session: Session): Promise<void> {
+    const paths = await readBuckets(session, this.#layout)
+    const isComplete = paths.length === this.#layout.folders.length * bucketCount
+    this.#known = isComplete ? 'all' : new Set(paths)
+  }
+
+  forget(): void {
+    this.#known = undefined
+  }
+
+  /** Adds the creation of the missing parents of these znodes to a transaction. */
+  create(txn: Transaction, paths: Iterable<string>): void {
+    const known = this.#known
+    if (known === undefined || known === 'all') return
+    const missing = new Set<string>()
+    for (const path of paths) if (!known.has(parentOf(path))) missing.add(parentOf(path))
+    for (const [folder, needed] of Map.groupBy(missing, parentOf)) {
+      const absent = bucketsOf(folder).filter((bucket) => !known.has(bucket))
+      const isBusy = bucketCount - absent.length + needed.length > fewCount
+      for (const bucket of isBusy ? absent : needed) txn.create(bucket)
+      this.forget()
+    }
+  }
+}
+
+/** Deletes the buckets of a queue of format 2, unless they are few. Rejects with a conflict if one of them is not empty. */
+export async function deleteBuckets(
+  session: Session,
+  layout: QueueLayout,
+  rootVersion: number,
+): Promise<void> {
+  const paths = await readBuckets(session, layout)
+  if (paths.length <= layout.folders.length * fewCount) return
+  const txn = session.txn().check(layout.root, rootVersion)
+  for (const path of paths) txn.delete(path)
+  await txn.commit()
+}
+
+async function readBuckets(session: Session, { folders }: QueueLayout): Promise<string[]> {
+  const lists = folders.map(async (folder) => {
+    const names = await session.children(folder).catch(ignoring('NO_NODE'))
+    return names?.map((name) => `${folder}/${name}`) ?? []
+  })
+  return (await Promise.all(lists)).flat()
+}

@@ -1,0 +1,115 @@
+/**
+ * Makes room for an add that finds the queue full. It deletes the oldest history, and then the oldest jobs that failed over
+ * 14 days ago. A producer has no index, so it scans the queue for them. That happens inside the writer, so that no later
+ * add overtakes the one that waits.
+ */
+import type { Session } from '@conclave/core'
+import { evictableMsOf, isHistory, weightOf, type JobRecord } from '../format/job-batch.ts'
+import type { JobPlace } from '../format/layout.ts'
+import type { QueueState } from '../queue-state.ts'
+import { batchesPerRead, forEachBatch } from '../reading/batches.ts'
+import type { Draft } from './draft.ts'
+
+/** A scan keeps `maxCount` candidates. It is good for `minMs`, and for `factor` times its own duration. */
+const scanning = { maxCount: 4_096, minMs: 1_000, factor: 20 }
+
+/** `later` means that the add has to wait for the next transaction. */
+export type Room = 'made' | 'later' | 'none'
+
+interface Candidate {
+  readonly place: JobPlace
+  readonly bytes: number
+  readonly isHistory: boolean
+  readonly sinceMs: number
+}
+
+export class Evictor {
+  readonly #state: QueueState
+  /** The next to go first. */
+  #candidates: Candidate[] = []
+  #hasMore = false
+  /** The local time until which the last scan is good. */
+  #scannedUntilMs = -Infinity
+  #isWanted = false
+  /** Of the current draft: how many candidates were read for it, and how many it has passed. */
+  #readCount = 0
+  #passedCount = 0
+  #evicted: JobRecord[] = []
+
+  constructor(state: QueueState) {
+    this.#state = state
+  }
+
+  /** True if `prepare` must be awaited before the next draft. */
+  get isWanted(): boolean {
+    return this.#isWanted
+  }
+
+  /** Returns the names of the batches that the next draft needs. */
+  async prepare(session: Session): Promise<string[]> {
+    if (this.#state.clock.localMs >= this.#scannedUntilMs) await this.#scan(session)
+    return this.#candidates.slice(0, batchesPerRead).map(({ place }) => place.batch)
+  }
+
+  /** Begins a draft. `isPrepared` if the batches that `prepare` has named were read for it. */
+  begin(isPrepared: boolean): void {
+    this.#readCount = isPrepared ? Math.min(this.#candidates.length, batchesPerRead) : 0
+    this.#passedCount = 0
+    this.#isWanted = false
+    if (this.#evicted.length > 0) this.#evicted = []
+  }
+
+  /** Deletes jobs until the draft has shrunk by `bytes`. It deletes none if all together are too few. */
+  makeRoom(draft: Draft, bytes: number): Room {
+    const targetBytes = draft.growth.bytes - bytes
+    const rest = this.#candidates.slice(this.#passedCount)
+    if (rest.reduce((sum, one) => sum + one.bytes, 0) < bytes) {
+      if (this.#hasMore) this.#scannedUntilMs = -Infinity
+      if (this.#state.clock.localMs < this.#scannedUntilMs) return 'none'
+    } else {
+      for (const { place } of rest) {
+        if (this.#passedCount === this.#readCount || !draft.hasRoomFor(0)) break
+        this.#passedCount += 1
+        const job = draft.job(place)
+        if (job === undefined || evictableMsOf(job) > draft.nowMs) continue
+        draft.put(place, undefined)
+        this.#evicted.push({ place, job })
+        if (draft.growth.bytes <= targetBytes) return 'made'
+      }
+    }
+    this.#isWanted = true
+    return 'later'
+  }
+
+  /** Returns the jobs that the draft has deleted. */
+  onCommitted(): readonly JobRecord[] {
+    if (this.#passedCount > 0) this.#candidates.splice(0, this.#passedCount)
+    return this.#evicted
+  }
+
+  async #scan(session: Session): Promise<void> {
+    const { layout, clock, host } = this.#state
+    if (!clock.isKnown(session)) await clock.learn(session)
+    const { localMs: beganMs, earliestMs } = clock
+    const found: Candidate[] = []
+    await forEachBatch(session, layout, { clock: host.sessions.clock }, ({ name, jobs, bytes }) => {
+      const evictable = jobs.filter((job) => evictableMsOf(job) < earliestMs)
+      // The data of a batch is freed with its last job.
+      const dataBytes = evictable.length === jobs.length ? bytes / jobs.length : 0
+      for (const job of evictable) {
+        const place = { batch: name, at: job.at }
+        found.push({
+          place,
+          bytes: weightOf(job) + dataBytes,
+          isHistory: isHistory(job),
+          sinceMs: evictableMsOf(job),
+        })
+      }
+    })
+    found.sort((a, b) => Number(b.isHistory) - Number(a.isHistory) || a.sinceMs - b.sinceMs)
+    this.#candidates = found.slice(0, scanning.maxCount)
+    this.#hasMore = found.length > scanning.maxCount
+    const { localMs } = clock
+    this.#scannedUntilMs = localMs + Math.max(scanning.minMs, scanning.factor * (localMs - beganMs))
+  }
+}
