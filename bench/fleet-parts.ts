@@ -1,5 +1,5 @@
 /** The frame of the benchmarks whose replicas run in network namespaces. */
-import { isolate } from '../test/system/acceptance/registry/subnet.ts'
+import { isolate } from '../test/system/acceptance/harness/subnet.ts'
 import { environment } from './harness.ts'
 
 /** Runs the parts that the command line names, or all. Every flag must be a positive number. */

@@ -1,6 +1,6 @@
 /** Counts the requests that an idle service sends to its bucket, and the WAL that it causes in a database. */
 import { sleep } from '../test/support/processes/waiting.ts'
-import { Fleet } from '../test/system/acceptance/registry/fleet.ts'
+import { Fleet } from '../test/system/acceptance/harness/fleet.ts'
 
 /** The last writes are uploaded in this time. */
 const settleMs = 15_000

@@ -2,11 +2,13 @@
  * `npm run bench -- pair [flags] [parts]`: two replicas on MinIO or PostgreSQL, each in a network namespace. README.md lists the
  * parts and their flags. Needs a build, root, iproute2, `minio` and PostgreSQL.
  */
+import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { bundled } from '../test/support/processes/one-file.ts'
 import { nowMs, sleep } from '../test/support/processes/waiting.ts'
-import { Fleet, releasedReplica } from '../test/system/acceptance/registry/fleet.ts'
-import { seconds } from '../test/system/acceptance/registry/history.ts'
+import { Fleet } from '../test/system/acceptance/harness/fleet.ts'
+import { seconds } from '../test/system/acceptance/harness/history.ts'
+import { releasedProgram } from '../test/system/acceptance/released-program.ts'
 import { runParts } from './fleet-parts.ts'
 import { median } from './harness.ts'
 import { idleRequests, idleWal } from './idle-requests.ts'
@@ -150,7 +152,10 @@ function withRolledOut(
 
 /** Both services run at the same time, and write by turns. The first turn only warms up. */
 async function latency(): Promise<void> {
-  const programs = { current: await bundled(script), released: await releasedReplica(script) }
+  const programs = {
+    current: await bundled(script),
+    released: fileURLToPath(await releasedProgram(script)),
+  }
   await withRolledOut(programs.current, (current, currentIds) =>
     withRolledOut(programs.released, async (released, releasedIds) => {
       for (const [at, role] of ['leader', 'follower'].entries()) {

@@ -5,7 +5,8 @@ import { commandsOf, expanded, output } from './ci-commands.ts'
 
 const ofLongGroups = commandsOf('long')
 const withNames = listFiles().filter(
-  (path) => path.endsWith('/run.ts') && /\bnew Runner\b|\bprintList\(/.test(readText(path)),
+  (path) =>
+    path.endsWith('/run.ts') && /\bnew Runner\b|\brunSuite\b|\bprintList\(/.test(readText(path)),
 )
 
 test.each(withNames)('the long groups run every named program of %s', (path) => {

@@ -12,7 +12,7 @@ import { freePorts } from '../../support/processes/free-ports.ts'
 import { ServiceProcess } from '../../support/processes/service-process.ts'
 import { until } from '../../support/processes/waiting.ts'
 import { root } from '../../support/source-files.ts'
-import { Server } from '../../system/acceptance/bucket/server.ts'
+import { Server } from '../../system/acceptance/harness/storage/server.ts'
 import { copyNextExample, nextPackages, quietNext } from './dev-servers.ts'
 import { clean, Project, run } from './project.ts'
 

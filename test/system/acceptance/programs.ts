@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { nowMs, sleep, until } from '../../support/processes/waiting.ts'
 import { writtenBytes } from '../../support/processes/written-bytes.ts'
 import { EnsembleOfServices, statusOf, type Service } from './ensemble-of-services.ts'
-import type { ProgramOf } from './runner.ts'
+import type { ProgramOf } from './harness/runner.ts'
 
 export interface Extent {
   readonly leaderKills: number

@@ -20,7 +20,7 @@ import { atTerminal } from '../../support/processes/terminal.ts'
 import { nowMs, sleep, until } from '../../support/processes/waiting.ts'
 import { readCode, root } from '../../support/source-files.ts'
 import { seed } from '../../support/seed.ts'
-import { Runner, type ProgramOf } from './runner.ts'
+import { runSuite, type ProgramOf } from './harness/runner.ts'
 
 interface Extent {
   /** Only one in so many moments is tried. */
@@ -173,13 +173,10 @@ const programs = {
   moments: stopAtManyMoments,
 }
 try {
-  const runner = new Runner<Extent>(
-    programs,
-    { stride: 1, checksTime: true },
-    { stride: 10, checksTime: false },
-  )
-  await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs))
-  runner.finish()
+  await runSuite<Extent>(programs, {
+    full: { stride: 1, checksTime: true },
+    short: { stride: 10, checksTime: false },
+  })
 } finally {
   await Promise.all(started.map((one) => one.kill()))
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 })

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { connect, type Server as Listener } from 'node:net'
 import { pipeline } from 'node:stream'
-import { Server } from '../acceptance/bucket/server.ts'
+import { Server } from '../acceptance/harness/storage/server.ts'
 import { documented } from './commands.ts'
 import { stateFolder } from './control-plane.ts'
 

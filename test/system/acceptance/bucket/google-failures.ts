@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { archiveOption } from '../../../../packages/conclave/src/archive/url/archive-options.ts'
 import { openArchive } from '../../../../packages/conclave/src/archive/open-archive.ts'
-import { assertIsolated, googleCredentials } from './emulators.ts'
-import { secrets } from './vendor.ts'
+import { assertIsolated, googleCredentials } from '../harness/storage/emulators.ts'
+import { secrets } from '../harness/storage/vendor.ts'
 
 assertIsolated()
 /** Two requests for a token, then three uploads. */

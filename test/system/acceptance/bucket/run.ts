@@ -1,17 +1,17 @@
 /**
  * `npm run suite -- bucket [--short] [names]`: the option `backup` with three real replicas under writes, and a real
- * object store or database: see server.ts.
+ * object store or database: see ../harness/storage/server.ts.
  */
 import assert from 'node:assert/strict'
 import { GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { Runner, type ProgramOf } from '../runner.ts'
-import { Relay } from './relay.ts'
-import { s3ClientOf } from './s3-servers.ts'
-import { cloud, isDatabase } from './server.ts'
+import { runSuite, type ProgramOf } from '../harness/runner.ts'
+import { Relay } from '../harness/storage/relay.ts'
+import { s3ClientOf } from '../harness/storage/s3-servers.ts'
+import { cloud, isDatabase } from '../harness/storage/server.ts'
 import { Shop } from './shop.ts'
 import { contract, doctor, refusal, rewind } from './tools.ts'
-import { bucketName as Bucket, secrets } from './vendor.ts'
+import { bucketName as Bucket, secrets } from '../harness/storage/vendor.ts'
 
 interface Extent {
   readonly rounds: number
@@ -193,13 +193,11 @@ const programs = {
   contract,
   doctor,
 }
-const runner = new Runner(
-  programs,
-  { rounds: 20, outageMs: 300_000 },
-  { rounds: 1, outageMs: 45_000 },
-)
 const onlyForBuckets = isDatabase(cloud) ? ['truncations', 'contract'] : []
-const all = Object.keys(programs).filter((name) => !onlyForBuckets.includes(name))
-const usual = runner.isShort ? ['kills', 'stops', 'mistakes'] : all
-await runner.run(runner.named.length > 0 ? runner.named : usual, 2)
-runner.finish()
+await runSuite<Extent>(programs, {
+  full: { rounds: 20, outageMs: 300_000 },
+  short: { rounds: 1, outageMs: 45_000 },
+  usual: Object.keys(programs).filter((name) => !onlyForBuckets.includes(name)),
+  sample: ['kills', 'stops', 'mistakes'],
+  laneCount: 2,
+})

@@ -10,7 +10,7 @@ import { bundled } from '../../../support/processes/one-file.ts'
 import { nowMs, until } from '../../../support/processes/waiting.ts'
 import { releasedProgram } from '../released-program.ts'
 import type { Report } from './replica.ts'
-import { Server } from './server.ts'
+import { Server } from '../harness/storage/server.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 type Version = keyof typeof settings

@@ -4,8 +4,8 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { bundled } from '../../../support/processes/one-file.ts'
 import { until } from '../../../support/processes/waiting.ts'
-import type { ProgramOf } from '../runner.ts'
-import { cloud, isDatabase } from './server.ts'
+import type { ProgramOf } from '../harness/runner.ts'
+import { cloud, isDatabase } from '../harness/storage/server.ts'
 import { Shop } from './shop.ts'
 
 /** What Conclave says about wrong credentials. */

@@ -1,5 +1,5 @@
 /** How much the programs of discovery do, in full and in the short form. */
-import type { ProgramOf } from '../runner.ts'
+import type { ProgramOf } from '../harness/runner.ts'
 
 export interface Extent {
   /** How often replicas begin an ensemble, for each number of them. */

@@ -3,7 +3,7 @@
  * through a real DNS server. It needs Linux, which has all of 127.0.0.0/8, and dnsmasq. The programs without volumes
  * also need PostgreSQL and libfaketime, and their cuts need root.
  */
-import { Runner } from '../runner.ts'
+import { Runner } from '../harness/runner.ts'
 import { cutListed, cutUnlisted } from './cuts.ts'
 import * as deploys from './deploys.ts'
 import { fullExtent, shortExtent } from './extent.ts'

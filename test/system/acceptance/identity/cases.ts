@@ -9,16 +9,16 @@ import { CopyObjectCommand, ListObjectsV2Command } from '@aws-sdk/client-s3'
 import { startPostgres } from '../../../support/postgres/postgres-server.ts'
 import type { ServiceProcess } from '../../../support/processes/service-process.ts'
 import { sleep, until } from '../../../support/processes/waiting.ts'
-import { role } from '../bucket/database.ts'
-import { Relay } from '../bucket/relay.ts'
-import { s3ClientOf } from '../bucket/s3-servers.ts'
-import { cloud, isDatabase } from '../bucket/server.ts'
-import { bucketName, secrets } from '../bucket/vendor.ts'
-import { databaseEvents } from '../registry/database-events.ts'
-import { patienceMs, releasedReplica, type Fleet } from '../registry/fleet.ts'
-import { moveCommand } from '../registry/moves.ts'
-import { block, run, splitSecret } from '../registry/procedures.ts'
-import type { StepsOf } from '../registry/program.ts'
+import { lastRelease } from '../../../support/releases.ts'
+import { role } from '../harness/storage/database.ts'
+import { Relay } from '../harness/storage/relay.ts'
+import { s3ClientOf } from '../harness/storage/s3-servers.ts'
+import { cloud, isDatabase } from '../harness/storage/server.ts'
+import { bucketName, secrets } from '../harness/storage/vendor.ts'
+import { databaseEvents } from '../harness/database-faults.ts'
+import { patienceMs, type Fleet } from '../harness/fleet.ts'
+import { move, readmeJob, revokeKey, splitSecret } from '../harness/operator.ts'
+import type { StepsOf } from '../harness/program.ts'
 
 type Steps = StepsOf<unknown>
 
@@ -31,7 +31,7 @@ function continuesAfter(change: (fleet: Fleet) => Promise<unknown>): Steps {
     await fleet.start()
     await change(fleet)
     await fleet.roll()
-    fleet.history.assertNoLoss([0, 0])
+    fleet.history.assertNoLoss()
   }
 }
 
@@ -71,26 +71,23 @@ async function failOverToNewUrl(fleet: Fleet): Promise<void> {
 }
 
 async function rotateSecret(fleet: Fleet): Promise<void> {
-  splitSecret(fleet, 'identity')
+  splitSecret(fleet)
   fleet.secret = `${fleet.secret},${otherSecret}`
   await fleet.roll()
   fleet.secret = otherSecret
 }
 
-async function move(fleet: Fleet): Promise<void> {
-  const ENSEMBLE = fleet.variables.ENSEMBLE.replace(/shop(?=\?|$)/, 'moved')
-  await run(fleet, moveCommand, { NEW_ENSEMBLE: ENSEMBLE })
-  fleet.variables = { ENSEMBLE }
+function moveToPrefix(fleet: Fleet): Promise<void> {
+  return move(fleet, fleet.variables.ENSEMBLE.replace(/shop(?=\?|$)/, 'moved'))
 }
 
 const ofLastRelease: Steps = async (fleet) => {
-  const current = fleet.program
-  fleet.program = await releasedReplica()
+  await fleet.use(lastRelease)
   await fleet.start()
   await fleet.stop(fleet.ids)
-  fleet.program = current
+  await fleet.use('current')
   await fleet.start()
-  fleet.history.assertNoLoss([0, 0])
+  fleet.history.assertNoLoss()
 }
 
 /** Copies the storage as an operator would, and returns the URL of the copy. */
@@ -118,7 +115,7 @@ async function copyOf(fleet: Fleet): Promise<string> {
 }
 
 function startJob(fleet: Fleet, env: NodeJS.ProcessEnv, file = 'job.mjs'): ServiceProcess {
-  const job = block('README.md', 'app.schedule(', 'ts')
+  const job = readmeJob()
   writeFileSync(join(fleet.folder, 'job.mjs'), job)
   writeFileSync(
     join(fleet.folder, 'client.mjs'),
@@ -181,19 +178,19 @@ async function secondProgram(fleet: Fleet): Promise<void> {
 /** The former head still names the running replica. */
 async function formerUrl(fleet: Fleet): Promise<void> {
   const { ENSEMBLE } = fleet.variables
-  await move(fleet)
+  await moveToPrefix(fleet)
   await refused(fleet, { ENSEMBLE }, /has been moved to/)
   await fleet.roll()
   await refused(fleet, { ENSEMBLE }, /has been moved to/)
 }
 
 const everywhere: Record<string, Steps> = {
-  password: continuesAfter((fleet) => fleet.revokeKey()),
+  password: continuesAfter(revokeKey),
   pooler: continuesAfter(
     async (fleet) => (fleet.variables = { ENSEMBLE: await urlThrough(fleet) }),
   ),
   rotation: continuesAfter(rotateSecret),
-  move: continuesAfter(move),
+  move: continuesAfter(moveToPrefix),
   'last-release': ofLastRelease,
   copy: continuesAfter(stagingOnCopy),
   secret: continuesAfter(secondProgram),

@@ -1,16 +1,14 @@
 /** A service of the last release, whose locks are still znodes, rolls to this version and back. A client of that release contends throughout. */
 import assert from 'node:assert/strict'
 import { nowMs, until } from '../../../support/processes/waiting.ts'
-import { lastRelease } from '../../../support/releases.ts'
-import { patienceMs, releasedReplica, type Fleet } from '../registry/fleet.ts'
-import type { StepsOf } from '../registry/program.ts'
+import { lastRelease, type Version } from '../../../support/releases.ts'
+import { patienceMs, type Fleet } from '../harness/fleet.ts'
+import type { StepsOf } from '../harness/program.ts'
 
-export const script = 'test/system/acceptance/locks/locking-replica.ts'
-
-/** Replaces both replicas with `program`. One of them is killed while both versions run. */
-async function rollWithKill(fleet: Fleet, program: string): Promise<void> {
+/** Replaces both replicas with this version. One of them is killed while both versions run. */
+async function rollWithKill(fleet: Fleet, version: Version | 'current'): Promise<void> {
   const [first = 0, second = 0] = fleet.ids
-  fleet.program = program
+  await fleet.use(version)
   await fleet.start()
   await fleet.settled()
   await fleet.kill([first])
@@ -20,8 +18,8 @@ async function rollWithKill(fleet: Fleet, program: string): Promise<void> {
 }
 
 export const rollout: StepsOf<unknown> = async (fleet, say) => {
-  const { history, program: current } = fleet
-  const released = await releasedReplica(script)
+  const { history } = fleet
+  fleet.workloads = ['locks']
   const isOfTable = ({ token }: { readonly token: bigint }): boolean => (token & 0x8000_0000n) > 0
   const untilAllUseTable = (client: number): Promise<unknown> => {
     const sinceMs = nowMs()
@@ -31,22 +29,22 @@ export const rollout: StepsOf<unknown> = async (fleet, say) => {
     return until('all get locks from the table', haveLocks, patienceMs)
   }
   // 0.12.0 keeps the znodes for an hour in a folder that an earlier release has used.
-  fleet.program = await releasedReplica(script, '0.11.0')
+  await fleet.use('0.11.0')
   await fleet.start()
   await fleet.written()
   await fleet.stop(fleet.ids)
-  fleet.program = released
+  await fleet.use(lastRelease)
   await fleet.start(2)
   const client = fleet.startClient().id
   await fleet.written([...fleet.ids, client])
   await fleet.settled()
   assert(!history.of('lock').some(isOfTable))
 
-  await rollWithKill(fleet, current)
+  await rollWithKill(fleet, 'current')
   await untilAllUseTable(client)
   say(`from ${lastRelease}: the locks have switched to the table, also those of its client`)
 
-  await rollWithKill(fleet, released)
+  await rollWithKill(fleet, lastRelease)
   await untilAllUseTable(client)
   const refusals = history.of('failure').filter(({ code }) => code === 'NO_AUTH')
   assert.deepEqual(refusals, [], 'the switch has made a lock fail')

@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import type { ProgramOf } from '../runner.ts'
-import { Fleet, withBuiltPackage } from '../registry/fleet.ts'
-import { seconds } from '../registry/history.ts'
-import type { Request } from './numbering-replica.ts'
+import type { ProgramOf } from '../harness/runner.ts'
+import { Fleet } from '../harness/fleet.ts'
+import { seconds } from '../harness/history.ts'
+import { judge } from '../harness/judge.ts'
 
 export interface Extent {
   readonly lossCount: number
@@ -22,10 +22,6 @@ interface Outcome {
 /** The number of replicas of each service. */
 const sizes = [1, 2, 3, 1, 2]
 const maxWorkMs = 2_000
-
-export const numberingReplica = withBuiltPackage(
-  'test/system/acceptance/losses/numbering-replica.ts',
-)
 
 /** Throws if the replicas that have started after that time lack something that earlier ones have answered. */
 export async function assertKept(fleet: Fleet, lostMs: number): Promise<void> {
@@ -44,7 +40,7 @@ export async function assertKept(fleet: Fleet, lostMs: number): Promise<void> {
     `the counter is back at ${first}`,
   )
   const results = history.of('result').filter(isEarlier)
-  const entries = await fleet.ask<Map<string, string>>(ids[0]!, 'entries' satisfies Request, 60_000)
+  const entries = await fleet.call(ids[0]!, 'orders')
   const lost = results.filter(({ key, value }) => entries.get(String(key)) !== value)
   assert.deepEqual(lost, [], 'entries are lost')
 }
@@ -77,7 +73,6 @@ async function loseOften(fleet: Fleet, size: number, lossCount: number): Promise
     if (!isRepeated) pausesMs.push((await served(fleet)) - lostMs)
     await assertKept(fleet, lostMs)
   }
-  history.assertNoLoss([0, 0])
   return { pausesMs, writeCount: history.of('count').length + history.of('result').length }
 }
 
@@ -86,9 +81,11 @@ export const totalLosses: ProgramOf<Extent> = ({ lossCount }, say) =>
     const used = sizes.slice(0, Math.max(3, lossCount / 5))
     const services = used.map(async (size, at) => {
       await sleep(at * 3_000)
-      return first.runBeside(`shop-${at}`, (fleet) => {
-        fleet.program = numberingReplica
-        return loseOften(fleet, size, lossCount / used.length)
+      return first.runBeside(`shop-${at}`, async (fleet) => {
+        fleet.workloads = ['orders']
+        const outcome = await loseOften(fleet, size, lossCount / used.length)
+        await judge(fleet, say)
+        return outcome
       })
     })
     await Promise.allSettled(services)

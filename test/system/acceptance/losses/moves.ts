@@ -3,12 +3,11 @@
  * The operator does what the manual and the replicas' warnings say. Whatever was answered or read must be there afterwards.
  */
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import type { ProgramOf } from '../runner.ts'
-import { Fleet, patienceMs } from '../registry/fleet.ts'
-import { seconds } from '../registry/history.ts'
-import { moveCommand } from '../registry/moves.ts'
-import { run } from '../registry/procedures.ts'
-import { assertKept, numberingReplica } from './kills.ts'
+import { patienceMs, type Fleet } from '../harness/fleet.ts'
+import { seconds } from '../harness/history.ts'
+import { move as moveService } from '../harness/operator.ts'
+import type { StepsOf } from '../harness/program.ts'
+import { assertKept } from './kills.ts'
 
 /** Resolves at the moment of the loss. `move` runs the command, and gives the next replicas the new URL. */
 type Stage = (fleet: Fleet, move: () => Promise<unknown>) => Promise<unknown>
@@ -56,29 +55,24 @@ async function startAgain(fleet: Fleet, count: number, move: () => unknown): Pro
   return isRepeated
 }
 
-export function brokenMoves(replicaCount: number): ProgramOf<unknown> {
-  return (_, say) =>
-    Fleet.run('ipv4', async (fleet) => {
-      const urls = [fleet.variables.ENSEMBLE, (await fleet.addServer('postgres')).url]
-      fleet.program = numberingReplica
-      await fleet.start(replicaCount)
-      for (const [name, stage] of Object.entries(stages)) {
-        const [ENSEMBLE = '', NEW_ENSEMBLE = ''] = urls
-        const move = async (): Promise<void> => {
-          await run(fleet, moveCommand, { ENSEMBLE, NEW_ENSEMBLE })
-          fleet.variables = { ENSEMBLE: NEW_ENSEMBLE }
-        }
-        await fleet.settled()
-        await stage(fleet, move)
-        await fleet.kill(fleet.ids)
-        const lostMs = nowMs()
-        const isRepeated = await startAgain(fleet, replicaCount, move)
-        await assertKept(fleet, lostMs)
-        say(
-          `a loss ${name}: nothing is lost, ${isRepeated ? 'with' : 'without'} a second command, after ${seconds(nowMs() - lostMs)}`,
-        )
-        urls.reverse()
-      }
-      fleet.history.assertNoLoss([0, 0])
-    })
+export function brokenMoves(replicaCount: number): StepsOf<unknown> {
+  return async (fleet, say) => {
+    const urls = [fleet.variables.ENSEMBLE, (await fleet.addServer('postgres')).url]
+    fleet.workloads = ['orders']
+    await fleet.start(replicaCount)
+    for (const [name, stage] of Object.entries(stages)) {
+      const [from = '', to = ''] = urls
+      const move = (): Promise<void> => moveService(fleet, to, from)
+      await fleet.settled()
+      await stage(fleet, move)
+      await fleet.kill(fleet.ids)
+      const lostMs = nowMs()
+      const isRepeated = await startAgain(fleet, replicaCount, move)
+      await assertKept(fleet, lostMs)
+      say(
+        `a loss ${name}: nothing is lost, ${isRepeated ? 'with' : 'without'} a second command, after ${seconds(nowMs() - lostMs)}`,
+      )
+      urls.reverse()
+    }
+  }
 }

@@ -3,18 +3,15 @@
  * service meanwhile, they give up both before the replacement gets them.
  */
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { databaseEvents, type DatabaseEvent } from '../registry/database-events.ts'
-import { patienceMs, type Fleet } from '../registry/fleet.ts'
-import { seconds } from '../registry/history.ts'
-import { moveCommand } from '../registry/moves.ts'
-import { block, run } from '../registry/procedures.ts'
-import type { StepsOf } from '../registry/program.ts'
-import type { Ownership } from '../registry/replica.ts'
+import { databaseEvents, type DatabaseEvent } from '../harness/database-faults.ts'
+import { patienceMs, type Fleet } from '../harness/fleet.ts'
+import { seconds } from '../harness/history.ts'
+import { move, restoring, revokeKey, run } from '../harness/operator.ts'
+import type { StepsOf } from '../harness/program.ts'
+import type { Ownership } from '../harness/replica/calls.ts'
 
 /** Is called before anybody has the lock, and returns what happens after the cut. */
 type Interlude = (fleet: Fleet) => Promise<() => unknown> | (() => unknown)
-
-const restoring = 'docs/production/restoring.md'
 
 /** The data goes back to a time without the lock. */
 async function goBack(fleet: Fleet, happen: () => Promise<unknown>): Promise<void> {
@@ -41,25 +38,22 @@ export const interludes = {
   nothing: () => () => undefined,
   'stopped-successor': successor('stop'),
   'killed-successor': successor('kill'),
-  'new-key': (fleet) => () => fleet.revokeKey(),
+  'new-key': (fleet) => () => revokeKey(fleet),
   rewind(fleet) {
-    const command = block(restoring, 'backups rewind').replace('15m', new Date().toISOString())
+    const command = restoring('backups rewind').replace('15m', new Date().toISOString())
     return () => goBack(fleet, () => run(fleet, command))
   },
-  reset: (fleet) => () => goBack(fleet, () => run(fleet, block(restoring, 'backups reset'))),
+  reset: (fleet) => () => goBack(fleet, () => run(fleet, restoring('backups reset'))),
   async restore(fleet) {
-    await run(fleet, block(restoring, 'export "$ENSEMBLE" monday'))
-    const command = block(restoring, 'backups restore "$ENSEMBLE" monday')
+    await run(fleet, restoring('export "$ENSEMBLE" monday'))
+    const command = restoring('backups restore "$ENSEMBLE" monday')
     return () => goBack(fleet, () => run(fleet, command))
   },
   dump: inDatabase(databaseEvents.dump),
   promotion: inDatabase(databaseEvents.promotion),
   async move(fleet) {
     const { url } = await fleet.addServer('postgres')
-    return async () => {
-      await run(fleet, moveCommand, { NEW_ENSEMBLE: url })
-      fleet.variables = { ENSEMBLE: url }
-    }
+    return () => move(fleet, url)
   },
 } satisfies Record<string, Interlude>
 
@@ -72,14 +66,14 @@ export function cutOffOwners(replicaCount: number, interlude: Interlude): StepsO
     const happen = await interlude(fleet)
     if (replicaCount > 1) await fleet.start(replicaCount - 1)
     const old = await fleet.settled()
-    await fleet.ask(old.at(-1)!, 'hold', 20_000)
+    await fleet.call(old.at(-1)!, 'hold')
     await until('a replica has the lock', () => history.of('long-lock').length > 0)
     for (const id of old) subnet.cutOff(id)
     const cutMs = nowMs()
     await happen()
 
     const [next = 0] = await fleet.launch()
-    await fleet.ask(next, 'hold', patienceMs)
+    await fleet.call(next, 'hold')
     const first = (type: Ownership | 'count') => history.of(type).find(({ id }) => id === next)
     const awaited = ['count', 'long-lock', 'leadership'] as const
     await until('the replacement owns both', () => awaited.every(first), patienceMs)

@@ -6,8 +6,8 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { bundled } from '../../../support/processes/one-file.ts'
-import { isolate } from '../registry/subnet.ts'
-import { Runner, type ProgramOf } from '../runner.ts'
+import { isolate } from '../harness/subnet.ts'
+import { runSuite, type ProgramOf } from '../harness/runner.ts'
 import { troubles } from './troubles.ts'
 
 type Pace = 'strict' | 'busy'
@@ -36,6 +36,4 @@ const programs = Object.fromEntries(
     [1, 2].map((count) => [`${name}-${count}`, trial(name, count)]),
   ),
 )
-const runner = new Runner<Pace>(programs, 'strict', 'busy')
-await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs), 3)
-runner.finish()
+await runSuite<Pace>(programs, { full: 'strict', short: 'busy', laneCount: 3 })

@@ -5,7 +5,7 @@ import { createServer, request, type Server as HttpServer } from 'node:http'
 import { startPgBouncer } from '../../../support/postgres/pgbouncer.ts'
 import { startPostgres, type PostgresServer } from '../../../support/postgres/postgres-server.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
-import { Server } from '../bucket/server.ts'
+import { Server } from '../harness/storage/server.ts'
 
 export interface Storage {
   readonly url: string

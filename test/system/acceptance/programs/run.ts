@@ -15,7 +15,7 @@ import { freePorts } from '../../../support/processes/free-ports.ts'
 import { processOneOf } from '../../../support/processes/process-one.ts'
 import { ServiceProcess } from '../../../support/processes/service-process.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { Runner, type ProgramOf } from '../runner.ts'
+import { runSuite, type ProgramOf } from '../harness/runner.ts'
 import { httpClient } from '../web-rollouts/clients.ts'
 import { newProject } from '../web-rollouts/projects.ts'
 import { downloadBytes, jobMs, kinds, type Kind } from './kinds.ts'
@@ -107,7 +107,5 @@ for (const [name, kind] of Object.entries(kinds)) {
   }
 }
 
-const runner = new Runner<Extent>(programs, { slackMs: 2_000 }, { slackMs: 8_000 })
-await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs))
-runner.finish()
+await runSuite<Extent>(programs, { full: { slackMs: 2_000 }, short: { slackMs: 8_000 } })
 process.exit()

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type { QueueCounts } from 'conclave/recipes'
 import { sleep, until } from '../../../support/processes/waiting.ts'
-import { patienceMs, withBuiltPackage, type Fleet } from '../registry/fleet.ts'
-import type { StepsOf } from '../registry/program.ts'
+import { patienceMs, withBuiltPackage, type Fleet } from '../harness/fleet.ts'
+import type { StepsOf } from '../harness/program.ts'
 import { Journal, type Verdict } from './journal.ts'
 
 export interface Extent {

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { relative } from 'node:path'
 import { Container, newVolume } from '../../../support/containers.ts'
 import { root } from '../../../support/source-files.ts'
-import { withBuiltPackage } from '../registry/fleet.ts'
-import type { StepsOf } from '../registry/program.ts'
+import { withBuiltPackage } from '../harness/fleet.ts'
+import type { StepsOf } from '../harness/program.ts'
 import type { Outcome } from './filling-replica.ts'
 
 const deadlineMs = 300_000

@@ -2,10 +2,10 @@
  * `npm run suite -- queue [--short] [names]`: a work queue with default options on PostgreSQL, under faults and at its
  * limit. Needs a build, root, iproute2 and `runc`.
  */
-import { Fleet } from '../registry/fleet.ts'
-import type { StepsOf } from '../registry/program.ts'
-import { isolate } from '../registry/subnet.ts'
-import { Runner, type ProgramOf } from '../runner.ts'
+import { Fleet } from '../harness/fleet.ts'
+import type { StepsOf } from '../harness/program.ts'
+import { isolate } from '../harness/subnet.ts'
+import { Runner, type ProgramOf } from '../harness/runner.ts'
 import { inRollout, underFaults, type Extent } from './faults.ts'
 import { filledWith } from './full.ts'
 

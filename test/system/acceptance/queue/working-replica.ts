@@ -4,7 +4,7 @@ import { CoordinationError } from 'conclave'
 import { join } from 'conclave/recipes'
 import { answerRequests, tell } from '../../../support/processes/ipc.ts'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
-import type { Notice } from '../registry/replica.ts'
+import type { Notice } from '../harness/replica/calls.ts'
 import { Journal } from './journal.ts'
 
 export type Request = 'status' | 'drain' | 'name' | 'progress' | 'counts' | { readonly add: number }

@@ -9,7 +9,8 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { until } from '../../../support/processes/waiting.ts'
 import { readCode, readText, root } from '../../../support/source-files.ts'
-import type { Fleet } from './fleet.ts'
+import type { Fleet } from '../harness/fleet.ts'
+import type { Say } from '../harness/runner.ts'
 
 /** A series, and its values for each minute in promtool's notation. */
 interface Series {
@@ -61,7 +62,7 @@ const healthyJob = Object.entries({
 async function scrape(fleet: Fleet, ageMinutes = 61): Promise<Series[]> {
   const all = [...healthyJob]
   for (const id of fleet.ids) {
-    const text = await fleet.ask<string>(id, 'metrics', 20_000)
+    const text = await fleet.call(id, 'metrics')
     for (const [, name = '', labels, value = ''] of text.matchAll(/^(\w+)\{(.*)\} (\S+)$/gm)) {
       const isEvent = name.endsWith('_time_seconds') && value !== '0'
       const level = constant(isEvent ? (minutes - ageMinutes) * 60 : value)
@@ -92,7 +93,7 @@ function withFault(healthy: Series[], fault: Record<string, string>): Series[] {
   })
 }
 
-export async function alerts(fleet: Fleet, say: (line: string) => void): Promise<void> {
+export async function alerts(fleet: Fleet, say: Say): Promise<void> {
   const fired = new Set(Object.keys(imitated))
   /** A state takes some seconds to show in the metrics. */
   const expect = async (state: string, names: string[], ageMinutes?: number): Promise<void> => {

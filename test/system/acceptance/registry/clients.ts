@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { bucketName } from '../bucket/vendor.ts'
-import { releasedReplica, type Fleet } from './fleet.ts'
-import { seconds } from './history.ts'
-
-type Say = (line: string) => void
+import { lastRelease } from '../../../support/releases.ts'
+import { bucketName } from '../harness/storage/vendor.ts'
+import type { Fleet } from '../harness/fleet.ts'
+import { seconds } from '../harness/history.ts'
+import type { Say } from '../harness/runner.ts'
 
 /** A firewall that lets only replies in, and a read-only root in a mount namespace of its own. */
 const confined = [
@@ -48,10 +48,10 @@ export async function workingClient(
 ): Promise<WorkingClient> {
   const { id, process } = fleet.startClient({ ...readOnlyKey(fleet), ...env }, confined)
   await fleet.written([id])
-  const session = await process.ask('session')
+  const session = await fleet.call(id, 'session')
   const assertSameSession = async (): Promise<void> => {
     await fleet.written([id])
-    assert.equal(await process.ask('session'), session, 'the client has lost its session')
+    assert.equal(await fleet.call(id, 'session'), session, 'the client has lost its session')
   }
   return { id, process, assertSameSession }
 }
@@ -63,12 +63,11 @@ function untilWarned({ history }: Fleet, id: number, cause: RegExp): Promise<voi
 }
 
 export async function clientAfterUpgrade(fleet: Fleet, say: Say): Promise<void> {
-  const current = fleet.program
-  fleet.program = await releasedReplica()
+  await fleet.use(lastRelease)
   await fleet.start(3)
   await fleet.settled()
-  fleet.program = current
-  const client = await workingClient(fleet, { INVOICES: 'durable' })
+  await fleet.use('current')
+  const client = await workingClient(fleet, { WORKLOADS: 'owners,durable-invoices' })
   await fleet.roll()
   await client.assertSameSession()
   assert.deepEqual(fleet.history.of('failure'), [])
@@ -78,7 +77,7 @@ export async function clientAfterUpgrade(fleet: Fleet, say: Say): Promise<void> 
 
 export async function clientAfterLoss(fleet: Fleet, say: Say): Promise<void> {
   await fleet.start(2)
-  fleet.invoices = 'plain'
+  fleet.workloads = ['owners', 'invoices']
   const { id, assertSameSession } = await workingClient(fleet)
   await fleet.roll()
   await assertSameSession()
@@ -102,11 +101,11 @@ export async function floodingClients(fleet: Fleet, say: Say): Promise<void> {
   await fleet.start(2)
   const [leader = 0] = await fleet.settled()
   const before = await fleet.statusOf(leader)
-  await frozen.process.ask('drain')
-  frozen.process.ask('flood').catch(() => undefined)
+  await fleet.call(frozen.id, 'drain')
+  fleet.call(frozen.id, 'flood').catch(() => undefined)
   await sleep(1_000)
   frozen.process.signal('SIGSTOP')
-  const answerCount = await flooding.process.ask<number>('flood')
+  const answerCount = await fleet.call(flooding.id, 'flood')
   await fleet.written()
   assert.equal((await fleet.statusOf(leader))?.epoch, before?.epoch, 'there was an election')
   say(`no election beside a frozen client, and one that got ${answerCount} answers`)

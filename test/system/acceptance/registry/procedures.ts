@@ -1,36 +1,17 @@
 /** The manual's procedures for an operator. Their commands and programs are taken from the pages. */
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { nowMs, until } from '../../../support/processes/waiting.ts'
 import { readCode } from '../../../support/source-files.ts'
 import { workingClient } from './clients.ts'
-import type { Fleet } from './fleet.ts'
+import type { Fleet } from '../harness/fleet.ts'
+import { block, readmeJob, restoring, run, splitSecret } from '../harness/operator.ts'
 
 type Procedure = (fleet: Fleet) => Promise<void>
 
-const restoring = 'docs/production/restoring.md'
 const security = 'docs/security.md'
 const withoutSecret = { SECRET: undefined }
-
-/** Returns the page's only block of code with these words. */
-export function block(page: string, words: string, language = 'sh'): string {
-  const blocks = readCode(page, language).filter((code) => code.includes(words))
-  assert.equal(blocks.length, 1, `blocks of ${page} with ${words}`)
-  return blocks[0]!
-}
-
-/** Runs commands that must succeed, and returns their output. */
-export async function run(
-  fleet: Fleet,
-  commands: string,
-  env?: NodeJS.ProcessEnv,
-): Promise<string> {
-  const shell = fleet.shell(commands, env)
-  await until(`the end of ${commands}`, () => !shell.isUp, 180_000)
-  assert.equal(await shell.ended, 0)
-  return shell.text
-}
 
 const countsSince = ({ history }: Fleet, sinceMs: number): number[] =>
   history.of('count', sinceMs).map(({ count }) => count)
@@ -46,7 +27,7 @@ async function writeAndStop(fleet: Fleet): Promise<number> {
 /** Exports monday.backup, and returns the counter in it. */
 async function backUp(fleet: Fleet): Promise<number> {
   const count = await writeAndStop(fleet)
-  await run(fleet, block(restoring, 'export "$ENSEMBLE" monday'))
+  await run(fleet, restoring('export "$ENSEMBLE" monday'))
   return count
 }
 
@@ -60,7 +41,7 @@ async function untilBackAt(fleet: Fleet, count: number, sinceMs: number): Promis
 
 export function restoreFile(ending: 'stop' | 'lose'): Procedure {
   return async (fleet) => {
-    const command = block(restoring, 'backups restore "$ENSEMBLE" monday')
+    const command = restoring('backups restore "$ENSEMBLE" monday')
     const count = await backUp(fleet)
     const spoiltMs = nowMs()
     await fleet.start(2)
@@ -85,7 +66,7 @@ export async function restoreWhileRunning(fleet: Fleet): Promise<void> {
   const count = await backUp(fleet)
   const spoiltMs = nowMs()
   await fleet.start(2)
-  await run(fleet, block(restoring, 'backups restore "$ENSEMBLE" monday'))
+  await run(fleet, restoring('backups restore "$ENSEMBLE" monday'))
   await untilBackAt(fleet, count, spoiltMs)
 }
 
@@ -93,7 +74,7 @@ export async function rewind(fleet: Fleet): Promise<void> {
   const count = await writeAndStop(fleet)
   const [time, spoiltMs] = [new Date().toISOString(), nowMs()]
   await fleet.start(2)
-  await run(fleet, block(restoring, 'backups rewind').replace('15m', time))
+  await run(fleet, restoring('backups rewind').replace('15m', time))
   await untilBackAt(fleet, count, spoiltMs)
 }
 
@@ -110,7 +91,7 @@ export async function recoverMap(fleet: Fleet): Promise<void> {
   const time = new Date().toISOString()
   await onMap('clear()')
 
-  await run(fleet, block(restoring, 'backups restore-map').replace('15m', time))
+  await run(fleet, restoring('backups restore-map').replace('15m', time))
 
   assert.match(await onMap("get('tea')"), /three euros/)
 }
@@ -120,23 +101,15 @@ export async function drill(fleet: Fleet): Promise<void> {
   const count = await backUp(fleet)
   await writeAndStop(fleet)
   const { length } = fleet.relay.requests
-  assert.match(await run(fleet, block(restoring, 'conclave inspect')), /^ +count\b/m)
+  assert.match(await run(fleet, restoring('conclave inspect')), /^ +count\b/m)
 
   const look = "console.log('counted', await app.counter('count').add(1))"
-  writeFileSync(join(fleet.folder, 'job.mjs'), block('README.md', 'app.schedule(', 'ts') + look)
-  const copy = fleet.shell(block(restoring, 'job.mjs'), { BACKUP: fleet.variables.ENSEMBLE })
+  writeFileSync(join(fleet.folder, 'job.mjs'), readmeJob() + look)
+  const copy = fleet.shell(restoring('job.mjs'), { BACKUP: fleet.variables.ENSEMBLE })
   await until('the copy has the data', () => copy.text.includes(`counted ${count + 1}\n`))
   await until('the copy runs its job', () => copy.text.includes('writes the report'))
   await copy.kill()
   assert.deepEqual(fleet.relay.requests.slice(length), [])
-}
-
-/** Lets the next replicas read a list of secrets, as the manual says. `name` keeps the files of concurrent programs apart. */
-export function splitSecret(fleet: Fleet, name: string): void {
-  const source = readFileSync(fleet.program, 'utf8')
-  const options = block(security, 'const options', 'js')
-  fleet.program = fleet.program.replace(/\.mjs$/, `-rotating-${name}.mjs`)
-  writeFileSync(fleet.program, source.replace(/^var options = .*$/m, options))
 }
 
 export function rotateSecret(replicaCount: number): Procedure {
@@ -144,7 +117,7 @@ export function rotateSecret(replicaCount: number): Procedure {
     const secrets = { OLD: fleet.secret, NEW: 'b'.repeat(64) }
     await fleet.start(replicaCount)
     await fleet.settled()
-    splitSecret(fleet, String(replicaCount))
+    splitSecret(fleet)
 
     const worker = await workingClient(fleet, { SECRET: `${secrets.OLD},${secrets.NEW}` })
 
@@ -156,7 +129,7 @@ export function rotateSecret(replicaCount: number): Procedure {
     assert.deepEqual(fleet.history.of('failure'), [])
     await fleet.stop([worker.id])
 
-    writeFileSync(join(fleet.folder, 'job.mjs'), block('README.md', 'app.schedule(', 'ts'))
+    writeFileSync(join(fleet.folder, 'job.mjs'), readmeJob())
     const outdated = fleet.shell('node job.mjs', { SECRET: secrets.OLD })
     await until('the old secret is refused', () => /CONCLAVE_WAITING.*secret/.test(outdated.text))
     await outdated.kill()
@@ -179,8 +152,8 @@ export async function bucketAccess(fleet: Fleet): Promise<void> {
   await waiting.kill()
   fleet.variables = { ENSEMBLE: `${fleet.variables.ENSEMBLE}&${setting()!}` }
   await fleet.start()
-  fleet.history.assertNoLoss([0, 0])
+  fleet.history.assertNoLoss()
 
-  await run(fleet, block(restoring, 'backups reset'), withoutSecret)
+  await run(fleet, restoring('backups reset'), withoutSecret)
   await untilBackAt(fleet, 0, 0)
 }

@@ -5,16 +5,20 @@
  */
 import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { cloud, isDatabase } from '../bucket/server.ts'
+import { lastRelease } from '../../../support/releases.ts'
+import { cloud, isDatabase } from '../harness/storage/server.ts'
 import { refusal } from '../bucket/tools.ts'
 import { DnsServer } from '../discovery/dns-server.ts'
-import { Runner, type ProgramOf } from '../runner.ts'
+import { databaseEvents } from '../harness/database-faults.ts'
+import { audit, watchEnsemble, withoutFailure } from '../harness/judge.ts'
+import { revokeKey } from '../harness/operator.ts'
+import { runSuite, type ProgramOf } from '../harness/runner.ts'
 import { alerts } from './alerts.ts'
 import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.ts'
-import { eitherOfTwo, exits, kills, working } from './crashes.ts'
-import { databaseEvents, underEvent } from './database-events.ts'
-import { patienceMs, releasedReplica, type Fleet } from './fleet.ts'
-import { seconds } from './history.ts'
+import { eitherOfTwo, exits, kills } from './crashes.ts'
+import { underEvent } from './database-events.ts'
+import { patienceMs, type Fleet } from '../harness/fleet.ts'
+import { seconds } from '../harness/history.ts'
 import { moves, movesWithDump } from './moves.ts'
 import {
   bucketAccess,
@@ -25,9 +29,9 @@ import {
   rewind,
   rotateSecret,
 } from './procedures.ts'
-import { program, type StepsOf } from './program.ts'
-import type { Ownership } from './replica.ts'
-import { isolate } from './subnet.ts'
+import { program, type StepsOf } from '../harness/program.ts'
+import type { Ownership } from '../harness/replica/calls.ts'
+import { isolate } from '../harness/subnet.ts'
 
 interface Extent {
   readonly outageMs: number
@@ -39,19 +43,6 @@ type Steps = StepsOf<Extent>
 /** Outlasts the owner's lease and a claimant's hold, but not the time for which several replicas keep their locks. */
 const beyondHoldMs = 40_000
 
-async function withoutFailure(
-  fleet: Fleet,
-  what: string,
-  work = () => fleet.roll(),
-): Promise<string> {
-  const [{ history }, begunMs] = [fleet, nowMs()]
-  await work()
-  await fleet.written()
-  assert.deepEqual(history.of('failure', begunMs), [], `calls have failed during ${what}`)
-  const calls = `${history.of('count', begunMs).length} calls in ${seconds(nowMs() - begunMs)}`
-  return `${what}: ${calls}, none fails; the longest pause is ${seconds(history.longestPauseMs(begunMs))}`
-}
-
 async function backupFailureOf(fleet: Fleet): Promise<string | undefined> {
   const [leader = 0] = await fleet.settled()
   return (await fleet.statusOf(leader))?.backup?.failure
@@ -62,14 +53,14 @@ const failoverAndRollout: Steps = async (fleet, say) => {
   await fleet.start(3)
   const [leader = 0] = await fleet.settled()
   say(`three replicas vote after ${seconds(nowMs() - begunMs)}`)
-  const { ensembleId } = (await fleet.statusOf(leader))!
+  const assertNoRecovery = await watchEnsemble(fleet)
   await fleet.lose([leader])
   const lostMs = nowMs()
   say(`a write ${seconds((await fleet.written()) - lostMs)} after the loss of the leader's machine`)
   await fleet.start()
   await fleet.settled()
   say(await withoutFailure(fleet, 'a rollout'))
-  assert.equal((await fleet.statusOf(fleet.ids[0]!))?.ensembleId, ensembleId, 'it took a recovery')
+  await assertNoRecovery()
 }
 
 /**
@@ -83,14 +74,13 @@ function isolatedVoters(
 ): Steps {
   return async (fleet, say) => {
     const { history, subnet } = fleet
-    const current = fleet.program
     const setting = isDatabase(cloud) ? 'conclave.voters=1' : 'voters=1'
     if (replicaCount === 2) fleet.variables = { ENSEMBLE: `${fleet.variables.ENSEMBLE}&${setting}` }
-    fleet.program = released === 'first' ? await releasedReplica() : current
+    await fleet.use(released === 'first' ? lastRelease : 'current')
     await fleet.start()
-    fleet.program = released === 'others' ? await releasedReplica() : current
+    await fleet.use(released === 'others' ? lastRelease : 'current')
     await fleet.start(replicaCount - 1)
-    fleet.program = current
+    await fleet.use('current')
     await sleep(5_000)
     const voters = await fleet.settled()
     const survivor = voters.pop()!
@@ -132,13 +122,13 @@ const isolatedAlone: Steps = async (fleet, say) => {
   const { history, subnet } = fleet
   await fleet.start()
   const [old = 0] = fleet.ids
-  await fleet.ask(old, 'hold', 20_000)
+  await fleet.call(old, 'hold')
   await until('it has the lock', () => history.of('long-lock').length > 0)
   subnet.cutOff(old)
   const cutMs = nowMs()
   await fleet.start()
   const [, next = 0] = fleet.ids
-  await fleet.ask(next, 'hold', 20_000)
+  await fleet.call(next, 'hold')
   const taken = (type: Ownership) => history.of(type).find(({ id }) => id === next)
   await until('the replacement owns both', () => !!taken('long-lock') && !!taken('leadership'))
   history.assertNoWrite([old], cutMs)
@@ -154,11 +144,11 @@ const isolatedAlone: Steps = async (fleet, say) => {
 /** No write is answered while no replica has a good key. A rollout to one needs no other step. */
 function revokedKey(replicaCount: number): Steps {
   return async (fleet, say) => {
-    fleet.invoices = 'plain'
+    fleet.workloads = ['owners', 'invoices']
     await fleet.start(replicaCount)
-    await working(fleet)
+    await fleet.working()
     await fleet.settled()
-    await fleet.revokeKey()
+    await revokeKey(fleet)
     const revokedMs = nowMs()
     await sleep(beyondHoldMs)
     fleet.history.assertNoWrite(fleet.ids, revokedMs)
@@ -167,9 +157,9 @@ function revokedKey(replicaCount: number): Steps {
     const begunMs = nowMs()
     await fleet.roll()
     const resumedMs = fleet.history.of('count', begunMs)[0]!.atMs
-    await working(fleet)
+    await fleet.working()
     say(
-      `a write ${seconds(resumedMs - begunMs)} into a rollout to a good key: ${await fleet.audit()}`,
+      `a write ${seconds(resumedMs - begunMs)} into a rollout to a good key: ${await audit(fleet)}`,
     )
   }
 }
@@ -220,77 +210,71 @@ const move: Steps = async (fleet, say) => {
 /** From the last release and back, under work that must happen once. */
 function upgrade(replicaCount: number): Steps {
   return async (fleet, say) => {
-    const [current, released] = [fleet.program, await releasedReplica()]
-    fleet.invoices = 'plain'
-    fleet.program = released
+    fleet.workloads = ['owners', 'invoices']
+    await fleet.use(lastRelease)
     await fleet.start(replicaCount)
     await fleet.settled()
-    fleet.program = current
+    await fleet.use('current')
     say(await withoutFailure(fleet, 'a rollout from the last release'))
-    await working(fleet)
-    say(await fleet.audit())
-    fleet.program = released
+    await fleet.working()
+    say(await audit(fleet))
+    await fleet.use(lastRelease)
     say(await withoutFailure(fleet, 'the rollback'))
-    fleet.program = current
+    await fleet.use('current')
   }
 }
 
 isolate()
 const programs = {
-  outage: program('ipv4', outage),
-  interfaces: program('several-interfaces', failoverAndRollout),
-  'isolated-alone': program('ipv4', isolatedAlone),
-  'isolated-voter': program('ipv4', isolatedVoters(2, 'unplug')),
-  'isolated-majority': program('ipv4', isolatedVoters(3, 'cutOff')),
-  'older-voter': program('ipv4', isolatedVoters(2, 'unplug', 'first')),
-  'older-survivor': program('ipv4', isolatedVoters(2, 'unplug', 'others')),
-  'older-leader': program('ipv4', isolatedVoters(3, 'cutOff', 'first')),
-  'older-followers': program('ipv4', isolatedVoters(3, 'cutOff', 'others')),
-  ipv6: program('ipv6', failoverAndRollout),
-  'revoked-key': program('ipv4', revokedKey(3)),
-  'revoked-key-pair': program('ipv4', revokedKey(2)),
-  'revoked-key-alone': program('ipv4', revokedKey(1)),
-  move: program('ipv4', move),
-  'kills-1-of-1': program('ipv4', kills(1, 1)),
-  'kills-1-of-2': program('ipv4', kills(1, 2)),
-  'kills-2-of-2': program('ipv4', kills(2, 2)),
-  'kills-1-of-3': program('ipv4', kills(1, 3)),
-  'kills-2-of-3': program('ipv4', kills(2, 3)),
-  'kills-3-of-3': program('ipv4', kills(3, 3)),
-  'either-of-two': program('ipv4', eitherOfTwo),
-  'exits-1-of-1': program('ipv4', exits(1)),
-  'exits-1-of-2': program('ipv4', exits(2)),
-  'upgrade-1': program('ipv4', upgrade(1)),
-  'upgrade-2': program('ipv4', upgrade(2)),
-  'upgrade-3': program('ipv4', upgrade(3)),
-  'client-upgrade': program('ipv4', clientAfterUpgrade),
-  'client-loss': program('ipv4', clientAfterLoss),
-  'client-flood': program('ipv4', floodingClients),
-  restore: program('ipv4', restoreFile('stop')),
-  'restore-after-kill': program('ipv4', restoreFile('lose')),
-  'restore-while-running': program('ipv4', restoreWhileRunning),
-  rewind: program('ipv4', rewind),
-  'recover-map': program('ipv4', recoverMap),
-  drill: program('ipv4', drill),
-  'rotate-secret-1': program('ipv4', rotateSecret(1)),
-  'rotate-secret-3': program('ipv4', rotateSecret(3)),
-  'bucket-access': program('ipv4', bucketAccess),
-  alerts: program('ipv4', alerts),
+  outage: program(outage),
+  interfaces: program(failoverAndRollout, { layout: 'several-interfaces' }),
+  'isolated-alone': program(isolatedAlone),
+  'isolated-voter': program(isolatedVoters(2, 'unplug')),
+  'isolated-majority': program(isolatedVoters(3, 'cutOff')),
+  'older-voter': program(isolatedVoters(2, 'unplug', 'first')),
+  'older-survivor': program(isolatedVoters(2, 'unplug', 'others')),
+  'older-leader': program(isolatedVoters(3, 'cutOff', 'first')),
+  'older-followers': program(isolatedVoters(3, 'cutOff', 'others')),
+  ipv6: program(failoverAndRollout, { layout: 'ipv6' }),
+  'revoked-key': program(revokedKey(3)),
+  'revoked-key-pair': program(revokedKey(2)),
+  'revoked-key-alone': program(revokedKey(1)),
+  move: program(move),
+  'kills-1-of-1': program(kills(1, 1)),
+  'kills-1-of-2': program(kills(1, 2)),
+  'kills-2-of-2': program(kills(2, 2)),
+  'kills-1-of-3': program(kills(1, 3)),
+  'kills-2-of-3': program(kills(2, 3)),
+  'kills-3-of-3': program(kills(3, 3)),
+  'either-of-two': program(eitherOfTwo),
+  'exits-1-of-1': program(exits(1)),
+  'exits-1-of-2': program(exits(2)),
+  'upgrade-1': program(upgrade(1)),
+  'upgrade-2': program(upgrade(2)),
+  'upgrade-3': program(upgrade(3)),
+  'client-upgrade': program(clientAfterUpgrade),
+  'client-loss': program(clientAfterLoss),
+  'client-flood': program(floodingClients),
+  restore: program(restoreFile('stop')),
+  'restore-after-kill': program(restoreFile('lose')),
+  'restore-while-running': program(restoreWhileRunning),
+  rewind: program(rewind),
+  'recover-map': program(recoverMap),
+  drill: program(drill),
+  'rotate-secret-1': program(rotateSecret(1)),
+  'rotate-secret-3': program(rotateSecret(3)),
+  'bucket-access': program(bucketAccess),
+  alerts: program(alerts),
 }
 const databasePrograms: Record<string, ProgramOf<Extent>> = {}
 for (const count of [1, 2, 3]) {
-  databasePrograms[`moves-${count}`] = program('ipv4', moves(count), 's3')
-  databasePrograms[`moves-with-dump-${count}`] = program('ipv4', movesWithDump(count))
+  databasePrograms[`moves-${count}`] = program(moves(count), { storage: 's3' })
+  databasePrograms[`moves-with-dump-${count}`] = program(movesWithDump(count))
   for (const [name, event] of Object.entries(databaseEvents)) {
-    databasePrograms[`${name}-${count}`] = program('ipv4', underEvent(event, count, false))
-    databasePrograms[`${name}-${count}-kill`] = program('ipv4', underEvent(event, count, true))
+    databasePrograms[`${name}-${count}`] = program(underEvent(event, count, false))
+    databasePrograms[`${name}-${count}-kill`] = program(underEvent(event, count, true))
   }
 }
-const runner = new Runner<Extent>(
-  { ...programs, ...databasePrograms },
-  { outageMs: 300_000, killCount: 5 },
-  { outageMs: 100_000, killCount: 1 },
-)
 const sample = [
   'isolated-majority',
   'isolated-alone',
@@ -299,6 +283,13 @@ const sample = [
   'interfaces',
   'upgrade-1',
 ]
-const usual = runner.isShort ? sample : Object.keys(isDatabase(cloud) ? databasePrograms : programs)
-await runner.run(runner.named.length > 0 ? runner.named : usual, 4)
-runner.finish()
+await runSuite<Extent>(
+  { ...programs, ...databasePrograms },
+  {
+    full: { outageMs: 300_000, killCount: 5 },
+    short: { outageMs: 100_000, killCount: 1 },
+    usual: Object.keys(isDatabase(cloud) ? databasePrograms : programs),
+    sample,
+    laneCount: 4,
+  },
+)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import type { ProgramOf } from '../runner.ts'
+import type { ProgramOf } from '../harness/runner.ts'
 import type { Opening, Serving } from './replica-process.ts'
 import { Replicas, request, type Replica } from './replicas.ts'
 

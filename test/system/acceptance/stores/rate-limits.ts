@@ -1,7 +1,7 @@
 /** A framework's rate limit with both kinds of store, on three replicas: as usual, through a rollout, and without a quorum. */
 import assert from 'node:assert/strict'
 import { sleep, until } from '../../../support/processes/waiting.ts'
-import type { ProgramOf } from '../runner.ts'
+import type { ProgramOf } from '../harness/runner.ts'
 import type { rateLimitServers } from './rate-limit-servers.ts'
 import { rate } from './rate.ts'
 import { Replicas, request, type Replica } from './replicas.ts'

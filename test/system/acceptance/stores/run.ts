@@ -4,7 +4,7 @@
  * `scan` takes from ten million addresses. `redis-…` compare the stores with those for Redis.
  */
 import assert from 'node:assert/strict'
-import { Runner, type ProgramOf } from '../runner.ts'
+import { runSuite, type ProgramOf } from '../harness/runner.ts'
 import { comparison } from './differential/comparison.ts'
 import { hostSets } from './differential/hosts.ts'
 import { failuresAt, shopOf, type Version } from './flows/trial.ts'
@@ -82,10 +82,7 @@ const cases: Record<string, ProgramOf<Extent>> = {
   'redis-upgrade': comparison(hostSets.newest, true),
 }
 
-const runner = new Runner(
-  cases,
-  { addressCount: 10_000_000, flowCount: 200, maxStaleMs: undefined },
-  { addressCount: 500_000, flowCount: 25, maxStaleMs: 15_000 },
-)
-await runner.run(runner.named.length > 0 ? runner.named : Object.keys(cases))
-runner.finish()
+await runSuite(cases, {
+  full: { addressCount: 10_000_000, flowCount: 200, maxStaleMs: undefined },
+  short: { addressCount: 500_000, flowCount: 25, maxStaleMs: 15_000 },
+})

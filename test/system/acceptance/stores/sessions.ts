@@ -1,7 +1,7 @@
 /** A framework's sessions on three replicas: through a rollout, and without a quorum. No request waits for another replica. */
 import assert from 'node:assert/strict'
 import { until } from '../../../support/processes/waiting.ts'
-import type { ProgramOf } from '../runner.ts'
+import type { ProgramOf } from '../harness/runner.ts'
 import { Replicas, request, type Replica } from './replicas.ts'
 import type { sessionServers } from './session-servers.ts'
 

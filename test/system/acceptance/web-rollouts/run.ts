@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { Runner, type ProgramOf } from '../runner.ts'
+import { runSuite, type ProgramOf } from '../harness/runner.ts'
 import { newProject, scratch } from './projects.ts'
 import { assertNothingLost, Replica } from './replica.ts'
 import { services, type Service } from './services.ts'
@@ -124,11 +124,8 @@ programs['without-options'] = async ({ rolloutCount }, say) =>
   rollOutWithoutOptions(await newProject('without-options'), rolloutCount, say)
 programs['starved'] = async (_, say) => rollOutWithStarvedReplicas(await newProject('starved'), say)
 
-const runner = new Runner<Extent>(
-  programs,
-  { replacedCount: 3, rolloutCount: 30 },
-  { replacedCount: 1, rolloutCount: 2 },
-)
-await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs))
-runner.finish()
+await runSuite<Extent>(programs, {
+  full: { replacedCount: 3, rolloutCount: 30 },
+  short: { replacedCount: 1, rolloutCount: 2 },
+})
 process.exit()

@@ -1,7 +1,7 @@
 /** What the replicas of one service have reported, and the checks of that. They share one monotonic clock. */
 import assert from 'node:assert/strict'
 import { inspect } from 'node:util'
-import type { Notice, Ownership } from './replica.ts'
+import type { Notice, Ownership } from './replica/calls.ts'
 
 type Entry = Notice & { readonly id: number }
 
@@ -88,7 +88,7 @@ export class History {
   }
 
   /** Throws if the counter has lost an acknowledged write, except one of the given time. */
-  assertNoLoss([fromMs, toMs]: readonly [number, number]): void {
+  assertNoLoss([fromMs, toMs]: readonly [number, number] = [0, 0]): void {
     const kept = this.of('count').filter(({ atMs }) => atMs < fromMs || atMs >= toMs)
     // A frozen replica reports late, so only a write that was called after a report must be above it.
     const byCount = kept.toSorted((a, b) => a.count - b.count)

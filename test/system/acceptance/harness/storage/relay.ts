@@ -1,7 +1,7 @@
 /** A TCP relay before the server. It lists the requests, and can withhold an answer, so that a kill hits a transfer for certain. */
 import { once } from 'node:events'
 import { connect, createServer, isIPv6, type AddressInfo, type Socket } from 'node:net'
-import { until } from '../../../support/processes/waiting.ts'
+import { until } from '../../../../support/processes/waiting.ts'
 
 export class Relay {
   /** The method and the path of each request. */

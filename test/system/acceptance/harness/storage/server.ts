@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import type { PostgresServer } from '../../../support/postgres/postgres-server.ts'
-import { freePorts } from '../../../support/processes/free-ports.ts'
-import { until } from '../../../support/processes/waiting.ts'
+import type { PostgresServer } from '../../../../support/postgres/postgres-server.ts'
+import { freePorts } from '../../../../support/processes/free-ports.ts'
+import { until } from '../../../../support/processes/waiting.ts'
 import { Database } from './database.ts'
 import { azurite, fakeGcs } from './emulators.ts'
 import { s3Server } from './s3-servers.ts'

@@ -1,12 +1,12 @@
 /** PostgreSQL in the place of an object store, reached directly or through PgBouncer. A database stands for a bucket. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { startPgBouncer, type Pooler } from '../../../support/postgres/pgbouncer.ts'
+import { startPgBouncer, type Pooler } from '../../../../support/postgres/pgbouncer.ts'
 import {
   startPostgres,
   type PostgresOptions,
   type PostgresServer,
-} from '../../../support/postgres/postgres-server.ts'
+} from '../../../../support/postgres/postgres-server.ts'
 import { bucketName, secrets, type Running } from './vendor.ts'
 
 /** It owns the database, and is no superuser. */

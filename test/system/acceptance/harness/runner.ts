@@ -1,11 +1,37 @@
 /** The command line and the output of acceptance programs: `[--short] [--repeat N] [--lanes N] [--part N/M] [--list] [names]`. */
 import { inspect, parseArgs } from 'node:util'
-import { printList } from '../../support/list.ts'
-import { partOf, type Part } from '../../support/part.ts'
+import { printList } from '../../../support/list.ts'
+import { partOf, type Part } from '../../../support/part.ts'
+
+export type Say = (line: string) => void
 
 /** Ends if everything holds, and throws otherwise. */
-export type ProgramOf<Extent> = (extent: Extent, say: (line: string) => void) => Promise<void>
+export type ProgramOf<Extent> = (extent: Extent, say: Say) => Promise<void>
 
+export interface Suite<Extent> {
+  /** How much each program does, without and with `--short`. */
+  readonly full: Extent
+  readonly short: Extent
+  /** The programs that run if the command line names none. Default: all. */
+  readonly usual?: readonly string[]
+  /** The same with `--short`. Default: `usual`. */
+  readonly sample?: readonly string[]
+  /** How many run at a time. Default: 1. */
+  readonly laneCount?: number
+}
+
+/** Runs the programs that the command line chooses, and sets the exit code. */
+export async function runSuite<Extent>(
+  programs: Readonly<Record<string, ProgramOf<Extent>>>,
+  { full, short, usual = Object.keys(programs), sample = usual, laneCount }: Suite<NoInfer<Extent>>,
+): Promise<void> {
+  const runner = new Runner(programs, full, short)
+  const unnamed = runner.isShort ? sample : usual
+  await runner.run(runner.named.length > 0 ? runner.named : unnamed, laneCount)
+  runner.finish()
+}
+
+/** For a suite whose programs do not all run in the same way. */
 export class Runner<Extent> {
   readonly isShort: boolean
   /** The programs that the command line names; empty if it names none. */
@@ -74,7 +100,7 @@ export class Runner<Extent> {
     process.exitCode = this.#failedCount > 0 || this.#passedCount === 0 ? 1 : 0
   }
 
-  async #runOne(name: string, print: (line: string) => void): Promise<void> {
+  async #runOne(name: string, print: Say): Promise<void> {
     const begunMs = Date.now()
     print(`${name} …`)
     try {

@@ -1,38 +1,37 @@
 /** The replicas of one service, from the built package, and their MinIO or database. Each replica gets a new machine and an empty directory. */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
-import { mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { SharedPeer } from 'conclave'
 import { buildSync } from 'esbuild'
 import { ServiceProcess, type Launch } from '../../../support/processes/service-process.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { root } from '../../../support/source-files.ts'
-import { endConnections, role } from '../bucket/database.ts'
-import { Relay } from '../bucket/relay.ts'
-import { minio } from '../bucket/s3-servers.ts'
-import { cloud, isDatabase, Server, type Cloud } from '../bucket/server.ts'
-import { bucketName } from '../bucket/vendor.ts'
+import { readRecordings, type Recorded } from '../../faults/recorder.ts'
+import { Relay } from './storage/relay.ts'
+import { Server, type Cloud } from './storage/server.ts'
+import { bucketName } from './storage/vendor.ts'
 import type { Version } from '../../../support/releases.ts'
 import { releasedProgram } from '../released-program.ts'
-import { exitCodes, type Crash } from './bug.ts'
+import { exitCodes, type Crash } from './replica/bug.ts'
 import { History, seconds } from './history.ts'
-import type { Notice, Request } from './replica.ts'
+import type { Notice } from './replica/calls.ts'
+import type { Requests, Workload } from './replica/replica.ts'
 import { Subnet, type Layout } from './subnet.ts'
 
-type Status = ReturnType<SharedPeer['status']>['peer']
+type Answer<Name extends keyof Requests> = Awaited<ReturnType<Requests[Name]>>
 
 /** Outlasts the locks of several lost replicas, which stay for about 90 s. */
 export const patienceMs = 150_000
 /** A replica that is often silent waits up to two minutes for its next vote. */
 export const pairingMs = 180_000
-const script = 'test/system/acceptance/registry/replica.ts'
+const script = 'test/system/acceptance/harness/replica/replica.ts'
 
 /** Bundles a replica's program, and returns its path. That is below node_modules, so that it finds the built package. */
 export function withBuiltPackage(entry: string): string {
-  const outfile = join(root, `node_modules/.cache/registry-${basename(entry, '.ts')}.mjs`)
+  const outfile = join(root, `node_modules/.cache/fleet-${basename(entry, '.ts')}.mjs`)
   // Other suites may be starting the program, so it is replaced in one step.
   const draft = `${outfile}-${randomUUID()}`
   buildSync({
@@ -47,11 +46,6 @@ export function withBuiltPackage(entry: string): string {
   return outfile
 }
 
-/** Returns the path of a replica's program with a release, by default the last. */
-export async function releasedReplica(entry = script, release?: Version): Promise<string> {
-  return fileURLToPath(await releasedProgram(entry, release))
-}
-
 const currentReplica = withBuiltPackage(script)
 
 export class Fleet {
@@ -63,21 +57,24 @@ export class Fleet {
   /** The variables of the next replicas, beside the secret and the credentials. */
   variables: { readonly ENSEMBLE: string; readonly [name: string]: string } = { ENSEMBLE: '' }
   secret = 'a'.repeat(64)
+  /** The variables with which they log in to the storage. */
+  readonly credentials: Record<string, string>
   program = currentReplica
-  /** Whether they also do the work of invoices.ts, and how. */
-  invoices: 'plain' | 'durable' | undefined
+  /** What they do, and so what the judge checks. */
+  workloads: readonly Workload[] = ['owners']
   /** Their pause between two calls. */
   pauseMs = 1_000
   /** Called before a replica starts, and after it has stopped. */
   onChange: ((id: number, isUp: boolean) => Promise<void>) | undefined
   /** The time whose writes an operator has discarded. */
   mayLose: readonly [fromMs: number, toMs: number] = [0, 0]
-  readonly #replicas = new Map<number, ServiceProcess<Request>>()
+  /** So many recorded calls of a map must succeed. Of a cache, only hits count. */
+  minAnswerCount = 1
+  readonly #replicas = new Map<number, ServiceProcess<unknown>>()
   readonly #launches = new Map<number, Launch>()
   readonly #shells: ServiceProcess[] = []
   readonly #stopped = new Set<number>()
   readonly #endings: (() => unknown)[] = []
-  #credentials: Server['credentials']
   #lastId = 0
 
   constructor(folder: string, server: Server, layout: Layout) {
@@ -85,7 +82,7 @@ export class Fleet {
     this.server = server
     this.relay = new Relay(server.endpoint)
     this.subnet = new Subnet(layout)
-    this.#credentials = server.credentials
+    this.credentials = { ...server.credentials }
   }
 
   /** Runs `work` with an empty bucket, and ends all processes afterwards. An error gets the replicas' last words. */
@@ -94,7 +91,7 @@ export class Fleet {
     work: (fleet: Fleet) => Promise<T>,
     kind?: Cloud,
   ): Promise<T> {
-    const folder = mkdtempSync(join(tmpdir(), 'conclave-registry-'))
+    const folder = mkdtempSync(join(tmpdir(), 'conclave-fleet-'))
     const fleet = new Fleet(folder, await Server.start(folder, kind), layout)
     fleet.atEnd(() => fleet.server.stop())
     return fleet.#run('shop', work)
@@ -120,9 +117,15 @@ export class Fleet {
   async addServer(kind: Cloud): Promise<{ readonly server: Server; readonly url: string }> {
     const server = await Server.start(mkdtempSync(join(this.folder, 'server-')), kind)
     this.atEnd(() => server.stop())
-    this.#credentials = { ...this.#credentials, ...server.credentials }
+    Object.assign(this.credentials, server.credentials)
     const endpoint = await new Relay(server.endpoint).listen(this.subnet.gateway)
     return { server, url: server.urlOf('shop', bucketName, endpoint) }
+  }
+
+  /** Lets the next replicas run a release, or the built package. */
+  async use(version: Version | 'current'): Promise<void> {
+    this.program =
+      version === 'current' ? currentReplica : fileURLToPath(await releasedProgram(script, version))
   }
 
   /** Starts replicas at the same time, and waits until each has written. */
@@ -175,17 +178,9 @@ export class Fleet {
   /** Makes the replicas crash at the same time, and checks their exit codes. */
   async crash(ids: readonly number[], how: Crash): Promise<void> {
     const replicas = ids.map((id) => this.#retire(id))
-    await Promise.all(replicas.map((one) => one.ask(how)))
+    await Promise.all(replicas.map((one) => one.ask(['crash', how])))
     await until('the replicas end', () => replicas.every(({ isUp }) => !isUp))
     for (const one of replicas) assert.equal(await one.ended, exitCodes[how])
-  }
-
-  /** Lets the newest replica ask for all earlier results again, and judges the history. Returns a summary. */
-  async audit(): Promise<string> {
-    const invoices = this.history.of('result').filter(({ kind }) => kind === 'invoice')
-    const audit = [...new Set(invoices.map(({ key }) => key))]
-    await this.#replicas.get(this.ids.at(-1)!)!.ask({ audit }, patienceMs)
-    return this.history.assertOnce()
   }
 
   /** Replaces the replicas one at a time. An old one stops when a new one has written. */
@@ -197,35 +192,23 @@ export class Fleet {
     await this.written()
   }
 
-  /** Gives the server another key or password, which only the next replicas get, and ends its connections. */
-  async revokeKey(): Promise<void> {
-    const secret = 'the-next-secret-of-this-test'
-    if (isDatabase(cloud)) {
-      await this.server.postgres.query(`ALTER ROLE ${role} PASSWORD '${secret}'`)
-      await endConnections(this.server.postgres)
-      this.#credentials = { ...this.#credentials, PGPASSWORD: secret }
-      return
-    }
-    const { endpoint } = this.server
-    const isUp = (): Promise<boolean> =>
-      fetch(`${endpoint}/minio/health/cluster`).then(
-        ({ ok }) => ok,
-        () => false,
-      )
-    this.server.stop()
-    await until('MinIO has ended', async () => !(await isUp()))
-    const restarted = minio(join(this.folder, 'server'), Number(new URL(endpoint).port), secret)
-    this.atEnd(() => restarted.kill('SIGKILL'))
-    this.#credentials = { ...this.#credentials, AWS_SECRET_ACCESS_KEY: secret }
-    await until('MinIO answers', isUp)
-  }
-
   /** Waits until each of the replicas has written since that time. Returns the time of the first such write. */
   async written(ids = this.ids, sinceMs = nowMs()): Promise<number> {
     const writes = () => this.history.of('count', sinceMs).filter(({ id }) => ids.includes(id))
     const haveAll = (): boolean => new Set(writes().map(({ id }) => id)).size === ids.length
     await until(`replicas ${ids.join(', ')} write`, haveAll, patienceMs)
     return writes()[0]!.atMs
+  }
+
+  /** Waits until each kind of run of the invoices has started again, and then until the next result or start. */
+  async working(next: 'result' | 'run' = 'result'): Promise<void> {
+    const [{ history }, begunMs] = [this, nowMs()]
+    for (const wanted of ['mail', 'reminder', 'job']) {
+      const hasRun = (): boolean => history.of('run', begunMs).some(({ kind }) => kind === wanted)
+      await until(`a ${wanted} runs`, hasRun, patienceMs)
+    }
+    const sinceMs = nowMs()
+    await until(`the next ${next}`, () => history.of(next, sinceMs).length > 0)
   }
 
   /**
@@ -249,13 +232,28 @@ export class Fleet {
     return [leader, ...ids.filter((id) => id !== leader)]
   }
 
-  statusOf(id: number): Promise<Status> {
+  statusOf(id: number): Promise<Answer<'status'>> {
     return this.#replicas.get(id)!.ask('status', 20_000)
   }
 
-  /** Sends a request to a replica with another `program`. */
-  ask<Answer>(id: number, request: unknown, deadlineMs: number): Promise<Answer> {
-    return this.#replicas.get(id)!.ask(request as Request, deadlineMs)
+  /** Sends a request that one of the replica's workloads answers. */
+  call<Name extends keyof Requests>(
+    id: number,
+    name: Name,
+    ...args: Parameters<Requests[Name]>
+  ): Promise<Answer<Name>> {
+    return this.ask(id, [name, ...args], patienceMs)
+  }
+
+  /** The same for a replica with another `program`. */
+  ask<Result>(id: number, request: unknown, deadlineMs: number): Promise<Result> {
+    return this.#replicas.get(id)!.ask(request, deadlineMs)
+  }
+
+  /** Reads the calls that the replicas have recorded in files. */
+  recordings(): Recorded {
+    const files = readdirSync(this.folder).filter((name) => name.endsWith('.calls'))
+    return readRecordings(files.map((name) => join(this.folder, name)))
   }
 
   /** Runs an operator's commands on a new machine, with the replicas' variables. `folder` is their project. */
@@ -279,7 +277,7 @@ export class Fleet {
   startClient(
     env: NodeJS.ProcessEnv = {},
     wrapper: readonly string[] = [],
-  ): { readonly id: number; readonly process: ServiceProcess<Request> } {
+  ): { readonly id: number; readonly process: ServiceProcess<unknown> } {
     const id = (this.#lastId += 1)
     this.#spawn(id, { CLIENT: 'true', ...env }, wrapper)
     return { id, process: this.#retire(id) }
@@ -301,7 +299,7 @@ export class Fleet {
 
   #environment(HOME: string): NodeJS.ProcessEnv {
     const { PATH } = process.env
-    return { PATH, HOME, ...this.#credentials, ...this.variables, SECRET: this.secret }
+    return { PATH, HOME, ...this.credentials, ...this.variables, SECRET: this.secret }
   }
 
   #isPair(ids: readonly number[]): boolean {
@@ -312,7 +310,7 @@ export class Fleet {
     return ids.length === 2 && ids.every(formsPairs)
   }
 
-  #retire(id: number): ServiceProcess<Request> {
+  #retire(id: number): ServiceProcess<unknown> {
     this.#stopped.add(id)
     return this.#replicas.get(id)!
   }
@@ -328,7 +326,12 @@ export class Fleet {
         String(this.pauseMs),
       ],
       cwd,
-      env: { ...this.#environment(cwd), NODE_NO_WARNINGS: '1', INVOICES: this.invoices, ...env },
+      env: {
+        ...this.#environment(cwd),
+        NODE_NO_WARNINGS: '1',
+        WORKLOADS: this.workloads.join(),
+        ...env,
+      },
       isGroup: true,
       onNotice: (notice: Notice) => this.history.add(id, notice),
     }

@@ -1,5 +1,5 @@
 /**
- * Machines as network namespaces on one bridge, which also has the address of their bucket. Unlike in faults/namespaces.ts,
+ * Machines as network namespaces on one bridge, which also has the address of their bucket. Unlike in test/system/faults/namespaces.ts,
  * machines are added at any time, and their interfaces vary. Needs root and iproute2.
  */
 import { spawnSync } from 'node:child_process'
