@@ -88,7 +88,7 @@ test('doctor measures a directory before its peer is started, and needs one that
 test('a value beyond its limit fails, and comes with a remedy', () => {
   const remedy = 'wait less'
   const slow = atMost(20, { check: 'fsync', value: 20.1, unit: 'ms', remedy })
-  const old = atLeast(20_019_000, { check: 'Node.js', value: 18_020_008, unit: 'version', remedy })
+  const old = atLeast(26_000_000, { check: 'Node.js', value: 24_023_000, unit: 'version', remedy })
 
   expect(findingJson(slow)).toEqual({
     check: 'fsync',
