@@ -27,20 +27,33 @@ const ofPeers = [
   'weighted-ensemble',
   'zookeeper/zookeeper-ensemble',
   'zookeeper/zookeeper-follower',
-].map((name) => `packages/conclave/test/${name}{,.long,.deferred}.test.ts`)
+].map((name) => `packages/conclave/test/${name}{,.real}.test.ts`)
 
-/**
- * The suffix of a file says when it runs. `.long` is for tests that take seconds: many peers or processes, many seeds, or real
- * timeouts. `.deferred` is for long tests that CI leaves to `.ci/run hour`, to stay within its budget. `npm run test:long` runs both.
- */
-const long = ['{packages/*/test,test}/**/*.{long,deferred}.test.ts']
-/** Those that use no real clock. CI runs them beside its other steps. */
-const simulated = ['{packages/sim/test,test/simulated}/**/*.{long,deferred}.test.ts']
-/** CI sets this variable for each commit. */
-const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? ['**/*.deferred.test.ts'] : []
+/** The suffix of a test file says what it uses, and is the name of its project. A file without one takes less than a second. */
+const suffixes = [
+  // Virtual time, for seconds. Every commit gets these.
+  'long',
+  // Virtual time, for too long for every commit.
+  'deferred',
+  // Real time: sockets, threads, processes and disks.
+  'real',
+  // The same with Debian's PostgreSQL and PgBouncer.
+  'postgres',
+]
+const filesWith = (suffix: string): string => `{packages/*/test,test}/**/*.${suffix}.test.ts`
 
-/** Tests that start Debian's PostgreSQL and PgBouncer. `npx vitest run --project postgres` runs them. */
-const postgres = ['{packages/*/test,test}/**/*.postgres.test.ts']
+/** The tests in real time that every commit gets: what the simulations take for granted. */
+const contracts = [
+  'packages/storage/test/suite.real',
+  'packages/storage/test/directory/directory.real',
+  'packages/net/test/tcp/{tcp-suite,tcp-transport,tcp-tls}.real',
+  'packages/conclave/test/conformance/{embedded,connected}.real',
+  'packages/conclave/test/stopping/signal-grace.real',
+  'packages/conclave/test/archive/postgres/impostors.real',
+  'packages/conclave/test/archive/postgres/{object-store,fences}.postgres',
+  'packages/cli/test/write-commands.real',
+  'test/system/log-thread.real',
+].map((name) => `${name}.test.ts`)
 
 const all =
   server === undefined
@@ -74,21 +87,11 @@ export default defineConfig({
       ? { include: all }
       : {
           projects: [
-            {
-              extends: true,
-              test: { name: 'quick', include: all, exclude: [...long, ...postgres] },
-            },
-            {
-              extends: true,
-              test: { name: 'long', include: long, exclude: [...simulated, ...leftOut] },
-            },
-            { extends: true, test: { name: 'simulated', include: simulated, exclude: leftOut } },
-            { extends: true, test: { name: 'postgres', include: postgres } },
-            {
-              extends: true,
-              test: { name: 'inline', include: ofPeers, env: { CONCLAVE_TEST_THREAD: 'inline' } },
-            },
-          ],
+            { name: 'quick', include: all, exclude: suffixes.map(filesWith) },
+            ...suffixes.map((name) => ({ name, include: [filesWith(name)] })),
+            { name: 'contracts', include: contracts },
+            { name: 'inline', include: ofPeers, env: { CONCLAVE_TEST_THREAD: 'inline' } },
+          ].map((test) => ({ extends: true as const, test })),
         }),
   },
 })

@@ -1,7 +1,7 @@
 # How .ci/run shares two cores among its jobs. A lane runs one job after the other.
 
-# So many jobs that mostly wait run side by side.
-readonly waiting_lanes=3
+# So many groups in real time run side by side. They mostly wait for leases and sockets.
+readonly waiting_lanes=2
 
 # run_timed JOB: runs it, and notes how long it took.
 run_timed() {
@@ -25,25 +25,28 @@ lane() {
   done
 }
 
-# computing_lane FORM GROUP…: the same, with only the CPU time that the other lanes leave.
-computing_lane() (
-  renice -n 19 -p $BASHPID >/dev/null
-  lane "$@"
-)
-
-# run_stage FORM COMPUTING LONE WAITING: runs the chosen groups of the three arrays with these names.
-run_stage() {
-  local form=$1 job=setup pid pids=() at
-  local -n computing=$2 lone=$3 waiting=$4
-  computing_lane "$form" "${computing[@]}" &
-  local computing_pid=$!
-  lane "$form" "${lone[@]}"
-  for ((at = 0; at < waiting_lanes; at++)); do
-    lane "$form" "${waiting[@]}" &
+# lanes COUNT FORM GROUP…: shares the groups among so many lanes, and waits for them.
+lanes() {
+  local job=setup pid pids=() at
+  for ((at = 0; at < $1; at++)); do
+    lane "${@:2}" &
     pids+=($!)
   done
   for pid in "${pids[@]}"; do wait "$pid" || count 0 1 'a lane'; done
-  # Now the second core is free too.
-  computing_lane "$form" "${computing[@]}"
+}
+
+run_checks() {
+  lanes 2 check "${virtual_checks[@]}"
+  lanes 1 check "${real_checks[@]}"
+}
+
+# The groups in virtual time get the CPU time that those in real time leave, and then both cores.
+run_short_forms() {
+  local job=setup
+  (renice -n 19 -p $BASHPID >/dev/null && lane short "${computing_groups[@]}") &
+  local computing_pid=$!
+  lanes 1 short "${lone_groups[@]}"
+  lanes $waiting_lanes short "${waiting_groups[@]}"
+  lanes 1 short "${computing_groups[@]}"
   wait $computing_pid || count 0 1 'a lane'
 }

@@ -1,22 +1,14 @@
-# The long groups. `short_NAME` is what `.ci/run hour` runs, and `long_NAME` what `.ci/run NAME` runs, with the machine to itself.
-# A group without a long form fits into the hour.
+# The long groups. `short_NAME` is what a release needs, and `long_NAME` what `.ci/run NAME` runs, with the machine to itself.
+# Some groups have only the short form.
 
-# The short forms share the machine as the checks do. Those on PostgreSQL come first.
+# The short forms share the machine: see lanes.sh. Those on PostgreSQL come first.
 readonly computing_groups=(
   all-scenarios all-mutants long-formation long-recipes long-simulation long-channels all-models all-crash-states long-differentials
 )
 readonly lone_groups=(all-tests)
 readonly waiting_groups=(
   postgres outages losses pair queue reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
-  all-installs all-released all-faults soak memory hardened stores hosts clouds all-clients examples binary site
-)
-# The seconds of CPU time that each short form may use.
-declare -rA short_budgets=(
-  [all-scenarios]=320 [all-mutants]=100 [long-formation]=80 [long-recipes]=60 [long-simulation]=30 [long-channels]=30 [all-models]=60
-  [all-crash-states]=110 [long-differentials]=20 [all-tests]=1350 [postgres]=130 [outages]=130 [losses]=35 [pair]=110 [queue]=40 [reads]=120
-  [identity]=60 [stopping]=85 [kubernetes-bucket]=60 [kubernetes]=60 [long-registry]=90 [long-bucket]=70 [long-discovery]=80
-  [long-acceptance]=110 [all-installs]=160 [all-released]=170 [all-faults]=90 [soak]=90 [memory]=100 [hardened]=50 [stores]=70
-  [hosts]=50 [clouds]=70 [all-clients]=60 [examples]=140 [binary]=30 [site]=80
+  all-installs all-released all-faults soak memory hardened stores hosts clouds all-clients examples dashboard binary site
 )
 # A long form takes at most an hour, or has parts that do. It gets the number of its part, and how many there are.
 declare -rA parts=([all-mutants]=4 [long-recipes]=4 [long-formation]=4 [long-acceptance]=3 [long-discovery]=4)
@@ -24,28 +16,29 @@ declare -rA parts=([all-mutants]=4 [long-recipes]=4 [long-formation]=4 [long-acc
 # Tests
 
 short_all-scenarios() {
-  tests 'deferred scenarios' $unhurried \
-    "${vitest[@]}" --project simulated --testTimeout ${unhurried}000 --hookTimeout ${unhurried}000 .deferred.
+  tests deferred $unhurried \
+    env VITEST_MAX_WORKERS=1 "${vitest[@]}" --project deferred --testTimeout ${unhurried}000 --hookTimeout ${unhurried}000
 }
 
-# The deferred tests. Then some tests of whole peers with inline peers.
+# The tests in real time, which wait for most of it. Then some tests of whole peers once more, with inline peers.
 short_all-tests() {
-  tests deferred $hour env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long .deferred.
+  tests real $hour env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project real
   tests inline 600 "${vitest[@]}" --project inline --shard "$(slice 6)"
 }
 
 long_all-tests() {
-  tests all-long $((hour * 2 / 3)) env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long
-  tests all-inline $((hour / 4)) "${vitest[@]}" --project inline
+  tests real $((hour * 3 / 4)) "${vitest[@]}" --project real
+  tests inline $((hour / 4)) "${vitest[@]}" --project inline
 }
 
 # Models, simulations and mutants
 
-short_all-mutants() { step mutants $unhurried npm run suite -- mutants --fixed --workers 1 --part "$(slice 96)"; }
+short_all-mutants() { step mutants $unhurried npm run suite -- mutants --fixed --workers 1 --part "$(slice 32)"; }
 long_all-mutants() { step "mutants $1/$2" $hour npm run suite -- mutants --fixed --part "$1/$2"; }
 
 short_all-models() {
   tools "${compiler[@]}" spin:spin
+  step 'two settings, and three rules left out' $unhurried npm run suite -- model database pair SAVE_BEFORE_COMMIT LEASE VOTE_BY_SWAP
   step models $unhurried npm run suite -- model --part "$(slice 24)"
 }
 
@@ -120,6 +113,7 @@ long_all-crash-states() {
 
 short_all-faults() {
   tools "${for_faults[@]}"
+  step 'all killed' 600 env CI=true npm run suite -- faults 'shared: killed all'
   step faults 900 env CI=true npm run suite -- faults --seed $seed --part "$(slice 16)"
 }
 
@@ -152,6 +146,8 @@ for_fleets() {
 # The suites of buckets on PostgreSQL, directly and through PgBouncer. Then failovers, restores and moves.
 short_postgres() {
   for_fleets
+  tests database 900 "${vitest[@]}" --project postgres
+  step fencing 120 npm run suite -- fencing
   suite 900 CLOUD=postgres registry --short $(pick 2 {restart,failover,promotion,dump,drop,limit}-{1,2,3}{,-kill} moves-{1,2,3})
   suite 900 CLOUD=pgbouncer registry --short $(pick 1 isolated-majority isolated-alone kills-1-of-1 either-of-two upgrade-1)
 }
@@ -171,7 +167,7 @@ short_outages() {
   for_fleets
   tools chromium:chromium
   step dashboard 600 "${source[@]}" test/package/dashboard/outage.ts 20
-  suite 900 outages --short \
+  suite 900 outages --short read-only-2 \
     $(pick 3 {down,restart,dropped,slow-{500,2000,5000},no-connection,full-pooler,full-disk}-{1,2} bucket-{down,dropped,slow-2000,read-only,full}-2)
 }
 
@@ -185,6 +181,7 @@ long_outages() {
 # The loss of all replicas, also during moves, and while they keep running with a lock.
 short_losses() {
   for_fleets
+  suite 600 CLOUD=postgres losses --short kills
   suite 900 CLOUD=postgres losses \
     $(pick 1 owners-{1,2}-{nothing,stopped-successor,killed-successor,new-key,rewind,reset,restore,dump,promotion,move})
 }
@@ -200,7 +197,7 @@ long_losses() {
 short_pair() {
   for_fleets
   suite 900 CLOUD="$(pick 1 postgres s3)" pair --short histories $(pick 1 rollouts-kill-{new,old-of-3,new-of-3})
-  suite 600 CLOUD=postgres locks --short $(pick 1 faults-1 faults-3)
+  suite 600 CLOUD=postgres locks --short rollout $(pick 1 faults-{1,2,3})
 }
 
 long_pair() {
@@ -214,7 +211,7 @@ long_pair() {
 short_queue() {
   for_fleets
   tools runc:runc
-  suite 900 queue --short $(pick 1 faults full-of-{small,large})
+  suite 900 queue --short rollout $(pick 1 faults full-of-{small,large})
 }
 
 long_queue() {
@@ -226,7 +223,8 @@ long_queue() {
 # Default reads of a map on one, two and three replicas, under faults and in rollouts. Then those of a direct map.
 short_reads() {
   for_fleets
-  suite 900 CLOUD=postgres reads --short two
+  suite 900 CLOUD=postgres reads --short $(pick 1 two three)
+  suite 600 cache --short
 }
 
 long_reads() {
@@ -239,7 +237,8 @@ long_reads() {
 short_identity() {
   for_fleets
   suite 900 CLOUD=postgres identity \
-    $(pick 2 user user-after-restart failover declared-failover schema password rotation move copy secret former-url)
+    $(pick 2 pooler user user-after-restart failover declared-failover schema password rotation move copy secret former-url)
+  suite 600 passwords --minutes 0.2 --period 6
 }
 
 long_identity() {
@@ -251,7 +250,7 @@ long_identity() {
 # Replicas that find each other through a bucket of MinIO.
 short_long-registry() {
   for_fleets
-  suite 900 registry --short $(pick 3 isolated-{alone,voter,majority} older-{voter,survivor,leader,followers} interfaces ipv6 \
+  suite 900 registry --short either-of-two $(pick 3 isolated-{alone,voter,majority} older-{voter,survivor,leader,followers} interfaces ipv6 \
     revoked-key{,-pair,-alone} move kills-{1-of-1,1-of-2,2-of-2,1-of-3,2-of-3,3-of-3} exits-1-of-{1,2} upgrade-{1,2,3} \
     client-{upgrade,loss} restore{,-after-kill,-while-running} rewind recover-map drill rotate-secret-{1,3} bucket-access)
 }
@@ -304,7 +303,7 @@ long_clouds() {
 # Other deployments
 
 short_long-acceptance() {
-  suite 900 listed --short $(pick 2 ensemble-kills damaged-{log,snapshot} torn-log emptied-directory takeover upgrade rollback \
+  suite 900 listed --short leader-kills $(pick 2 ensemble-kills damaged-{log,snapshot} torn-log emptied-directory takeover upgrade rollback \
     rolling-restarts blocked-owner partitions)
 }
 
@@ -315,7 +314,7 @@ long_long-acceptance() {
 
 short_long-discovery() {
   tools "${for_discovery[@]}"
-  suite 900 discovery --short $(pick 2 lost-voter swapped-addresses upgrade former-release srv replacements two-of-three)
+  suite 900 discovery --short default-rollout $(pick 2 lost-voter swapped-addresses upgrade former-release srv replacements two-of-three)
 }
 
 long_long-discovery() {
@@ -346,7 +345,7 @@ short_hardened() {
 # Replicas that fill the memory and the disks of real containers. Needs root.
 short_memory() {
   tools runc:runc mount:mount
-  suite 900 memory --minutes 1 $(pick 1 evicting single)
+  suite 900 memory --minutes 1 $(pick 1 evicting single rewriting)
 }
 
 long_memory() {
@@ -357,10 +356,10 @@ long_memory() {
 # Applications
 
 short_stopping() {
-  tools util-linux:unshare
-  suite 900 stopping --short moments
-  suite 900 rollouts --short $(pick 1 express fastify nest socket.io apollo terminus http2 sse ws)
-  suite 900 programs --short $(pick 1 no-listener close-and-exit nest fastify-with-grace terminus signal-exit cluster process-1)
+  tools "$postgres" "${namespaces[@]}"
+  suite 900 stopping --short moments interrupt slow
+  suite 900 rollouts --short without-options $(pick 1 express fastify nest socket.io apollo terminus http2 sse ws)
+  suite 900 programs --short close $(pick 1 no-listener close-and-exit nest fastify-with-grace terminus signal-exit cluster process-1)
 }
 
 long_stopping() {
@@ -372,7 +371,7 @@ long_stopping() {
 
 short_stores() {
   step libraries 600 npm run suite -- libraries
-  suite 900 stores --short $(pick 2 {fastify-rate-limit,nestjs-throttler,express-session,fastify-session} local-{mixed,logout,outage-worker})
+  suite 900 stores --short $(pick 2 {express-rate-limit,fastify-rate-limit,nestjs-throttler,express-session,fastify-session} local-{mixed,logout,outage-worker})
 }
 
 long_stores() {
@@ -395,7 +394,7 @@ short_examples() {
 short_all-clients() {
   tools "${for_clients[@]}"
   step 'zookeeper diff' 360 npm run suite -- zookeeper-diff --requests 1000 --seed $seed
-  step clients 900 npm run suite -- compat --kills 2 \
+  step clients 900 npm run suite -- compat --kills 2 kazoo kazoo-survives \
     $(pick 2 kazoo-{recipes,shares} java curator{,-shares} zkcli c cli_mt go examples sasl{,-session} {java,curator,zkcli,c,go,node}-survives)
 }
 
@@ -421,7 +420,7 @@ long_all-released() {
   step 'split keys' 1200 "${source[@]}" test/compat/released/split-keys/run.ts
 }
 
-short_all-installs() { step 'another way to install' 1800 npm run suite -- install $(pick 1 guide tools mounts managers keyv git folder fresh-clone); }
+short_all-installs() { step 'two ways to install' 1800 npm run suite -- install tarball $(pick 1 guide tools mounts managers keyv git folder fresh-clone); }
 long_all-installs() { step 'every way to install' $hour npm run suite -- install; }
 
 # Other runtimes, Windows under Wine, and development servers.
@@ -435,6 +434,11 @@ long_hosts() {
 short_binary() {
   step 'build binary' 240 npm run build:binary
   step binary 180 npm run suite -- binary
+}
+
+short_dashboard() {
+  tools chromium:chromium
+  step dashboard 600 npm run suite -- dashboard
 }
 
 # The manual as a site, in Chromium.

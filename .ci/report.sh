@@ -1,7 +1,4 @@
-# The end of the log of .ci/run, and its record of passes.
-
-# One line for each job: the commit, the day and the seconds of its last pass.
-passes="$(git rev-parse --git-dir)/ci-passes"
+# The end of the log of .ci/run.
 
 # Prints the seconds of CPU time that all processes of this machine have used since its start, or 0 if that is unknown.
 cpu_of_machine() {
@@ -12,7 +9,8 @@ cpu_of_machine_at_start=$(cpu_of_machine)
 # note_duration SECONDS: the job has ended.
 note_duration() {
   printf '%s %d\n' "$job" "$1" >>"$scratch/seconds"
-  has_failed || printf '%s %s %s %d\n' "$job" "$(git describe --always --dirty)" "$(date -u +%F)" "$1" >>"$scratch/passes"
+  [[ $form == short && $job != setup ]] || return 0
+  if has_failed; then note_result "${job#*:}"; else note_result "${job#*:}" "$1"; fi
 }
 
 # note_failure NAME COMMAND…: keeps its input for the end of the log, with the commands that repeat the failure.
@@ -21,44 +19,29 @@ note_failure() {
     printf '%s has failed in %s:\n' "$1" "$job"
     sed 's/^/  /'
     if [[ $job != setup ]]; then
-      printf 'Repeat the group:  SEED=%d .ci/run %s%s\n' "$SEED" "$([[ $job != short:* ]] || echo 'hour ')" "${job#*:}"
+      printf 'Repeat the group:  SEED=%d .ci/run %s%s\n' "$SEED" "$([[ $job != short:* ]] || echo 'release ')" "${job#*:}"
       printf 'Or only this step: SEED=%d %s\n' "$SEED" "$(printf '%q ' "${@:2}")"
     fi
     echo
   } >"$(mktemp "$scratch/failure-XXXXXX")"
 }
 
-record_passes() {
-  [[ -s $scratch/passes ]] && touch "$passes" 2>/dev/null || return 0
-  # Of equal jobs, this keeps the first.
-  sort --stable --unique --key 1,1 --output "$passes" "$scratch/passes" "$passes"
-}
-
-# Prints the duration of each job, and its CPU time beside its budget.
+# Prints the duration and the CPU time of each job.
 print_times() {
-  local job seconds cpu budget remark all_cpu=0 all_budgets=0 row='%-26s %8s %8s %8s%s\n'
-  printf "$row" job seconds CPU budget ''
+  local job seconds cpu all_cpu=0 row='%-26s %8s %8s%s\n'
+  printf "$row" job seconds CPU ''
   while read -r job seconds; do
     cpu=$(awk -v job="$job" '$1 == job { sum += $2 } END { print sum + 0 }' "$scratch/cpu")
-    case $job in
-      long:*) budget='' ;;
-      short:*) budget=${short_budgets[${job#*:}]} ;;
-      *) budget=${check_budgets[${job#*:}]} ;;
-    esac
-    remark=''
-    if ((cpu > ${budget:-$cpu})); then remark='  over budget'; fi
-    if has_failed; then remark+='  FAILED'; fi
-    printf "$row" "$job" "$seconds" "$cpu" "${budget:--}" "$remark"
-    all_cpu=$((all_cpu + cpu)) all_budgets=$((all_budgets + ${budget:-0}))
+    printf "$row" "$job" "$seconds" "$cpu" "$(! has_failed || echo '  FAILED')"
+    all_cpu=$((all_cpu + cpu))
   done <"$scratch/seconds"
-  printf "$row" all $SECONDS $all_cpu $all_budgets ''
+  printf "$row" all $SECONDS $all_cpu ''
   printf 'The whole machine has used %d s of CPU meanwhile.\n\n' $(($(cpu_of_machine) - cpu_of_machine_at_start))
 }
 
 finish() {
   local failed
   failed=$(sum 3)
-  record_passes
   printf '\n'
   print_times
   find "$scratch" -maxdepth 1 -name 'failure-*' -exec cat {} +

@@ -46,7 +46,7 @@ fetch_history() {
 export -f fetch_history
 
 readonly hour=3600
-# The time limit of a step that gets only the CPU time which others leave.
+# The time limit of a step in virtual time, which shares the cores with others.
 readonly unhurried=3000
 readonly source=(node --conditions=@conclave/source)
 readonly vitest=(node_modules/.bin/vitest run)

@@ -5,7 +5,6 @@ import { readManifest, readText, root } from '../support/source-files.ts'
 export function output(command: string, variables: NodeJS.ProcessEnv = {}): string {
   const unset = {
     CLOUD: undefined,
-    CONCLAVE_TEST_SAMPLE: undefined,
     CONCLAVE_TEST_THREAD: undefined,
   }
   const PATH = `${root}/node_modules/.bin:${process.env['PATH']}`

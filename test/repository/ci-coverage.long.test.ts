@@ -1,16 +1,16 @@
 /**
  * CI runs only a sample for each commit. These tests show that every check is in that sample or in a long group,
- * and that `.ci/run hour` has a part of each group.
+ * and that a release runs a part of each group.
  */
-import { dirname, relative } from 'node:path'
+import { relative } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { listFiles, readText, root } from '../support/source-files.ts'
 import { commandsOf, expanded, output, scriptCall, scripts, suites } from './ci-commands.ts'
 
 const ofCommits = commandsOf('checks')
 const ofLongGroups = commandsOf('long')
-const ofHour = commandsOf('hour')
-const commands = [...ofHour, ...ofLongGroups]
+const ofRelease = commandsOf('release checks long')
+const commands = [...ofRelease, ...ofLongGroups]
 const files = listFiles()
 
 describe('scripts and programs', () => {
@@ -54,7 +54,7 @@ describe('scripts and programs', () => {
 
   test('a release runs every suite, except the tests of kazoo', () => {
     expect(suites.size).toBeGreaterThan(0)
-    expect(unrunIn(ofHour)).toEqual(['kazoo'])
+    expect(unrunIn(ofRelease)).toEqual(['kazoo'])
   })
 
   test('a command that a long group divides runs in all its parts', () => {
@@ -91,90 +91,58 @@ describe('scripts and programs', () => {
 })
 
 describe('test files', () => {
-  /** Returns the test files, each after its project: `long packages/cli/test/serve.deferred.test.ts`. */
-  function testsWith(variables: NodeJS.ProcessEnv): string[] {
-    const listed = output('vitest list --filesOnly --json', variables)
-    return (JSON.parse(listed) as { projectName: string; file: string }[]).map(
-      ({ projectName, file }) => `${projectName} ${relative(root, file)}`,
-    )
-  }
-  const all = testsWith({})
-  const sample = testsWith({ CONCLAVE_TEST_SAMPLE: 'true' })
+  /** The test files, each after its project: `real packages/cli/test/serve.real.test.ts`. */
+  const all = (
+    JSON.parse(output('vitest list --filesOnly --json')) as { projectName: string; file: string }[]
+  ).map(({ projectName, file }) => `${projectName} ${relative(root, file)}`)
   const fileOf = (test: string): string => test.replace(/^\S+ /, '')
-  const callsIn = (lines: string[]): string[] =>
-    lines.map(expanded).filter((line) => line.includes('vitest run'))
-  const filtersOf = (line: string): string[] =>
-    line.match(/(?<= )((packages|test)\/\S+|\.deferred\.)/g) ?? []
 
   /** Returns the tests that these commands run, apart from those with a shard. */
   const testsOf = (lines: string[]): string[] =>
-    callsIn(lines)
-      .filter((line) => !line.includes('--shard'))
+    lines
+      .map(expanded)
+      .filter((line) => line.includes('vitest run') && !line.includes('--shard'))
       .flatMap((line) =>
-        (line.includes('CONCLAVE_TEST_SAMPLE=true') ? sample : all)
-          .filter((one) => `${line} `.includes(`--project ${one.split(' ')[0]} `))
-          .filter(
-            (one) =>
-              filtersOf(line).length === 0 || filtersOf(line).some((part) => one.includes(part)),
-          ),
+        all.filter((one) => `${line} `.includes(`--project ${one.split(' ')[0]} `)),
       )
 
   test('a group runs every test file, in each of its projects', () => {
     const run = new Set(testsOf(commands))
     const known = new Set(all.map(fileOf))
-    // Those of examples/ are for node:test, and readme.deferred.test.ts runs them.
+    // Those of examples/ are for node:test, and readme.real.test.ts runs them.
     const tracked = files.filter((path) => /^(?!examples\/).*\.test\.ts$/.test(path))
 
     expect(tracked.filter((path) => !known.has(path))).toEqual([])
     expect(all.filter((one) => !run.has(one))).toEqual([])
   })
 
-  test('the hour runs every test file', () => {
-    const run = new Set(testsOf(ofHour).map(fileOf))
+  test('a release runs every test file', () => {
+    const run = new Set(testsOf(ofRelease).map(fileOf))
 
     expect(all.map(fileOf).filter((path) => !run.has(path))).toEqual([])
   })
 
-  test('each commit runs all files but deferred ones, and at least one file of every folder', () => {
-    const run = testsOf(ofCommits).map(fileOf)
-    const folders = new Set(run.map((path) => dirname(path)))
-    const deferred = all.map(fileOf).filter((path) => !run.includes(path))
+  test('every contract that vitest.config.ts lists exists', () => {
+    const listed = /contracts = \[(.*?)\]/s
+      .exec(readText('vitest.config.ts'))![1]!
+      .match(/[^']+\.\w+(?=')/g)!
+    const names = listed.flatMap((name) => output(`echo ${name}.test.ts`).split(' '))
 
-    expect(deferred.filter((path) => !path.endsWith('.deferred.test.ts'))).toEqual([])
-    expect(deferred.filter((path) => !folders.has(dirname(path)))).toEqual([])
-  })
-
-  test('every filter of a group matches a test file', () => {
-    const filters = callsIn(commands).flatMap(filtersOf)
-
-    expect(filters.filter((filter) => !all.some((one) => one.includes(filter)))).toEqual([])
+    expect(names.filter((path) => !all.includes(`contracts ${path}`))).toEqual([])
   })
 })
 
 describe('groups', () => {
   const listOf = (groups: string): string[] => output(`.ci/run --list ${groups}`).split('\n')
 
-  test.each([
-    ['checks.sh', ['setup', ...listOf('checks')], 2_000],
-    ['long-groups.sh', listOf('hour long'), 4_500],
-  ])('every group of %s has a budget, and their sum fits two cores', (file, groups, maxSeconds) => {
-    const table = /_budgets=\((.*?)\)/s.exec(readText(`.ci/${file}`))![1]!
-    const budgets = [...table.matchAll(/\[([\w-]+)\]=(\d+)/g)]
-
-    expect(budgets.map(([, group]) => group).sort()).toEqual(groups.sort())
-    expect(budgets.reduce((sum, [, , seconds]) => sum + Number(seconds), 0)).toBeLessThanOrEqual(
-      maxSeconds,
-    )
-  })
-
   test('another commit gets other seeds in the long groups, and the same checks', () => {
-    expect(commandsOf('hour long', 2)).not.toEqual(commandsOf('hour long', 1))
+    expect(commandsOf('release long', 2)).not.toEqual(commandsOf('release long', 1))
     expect(commandsOf('checks', 2)).toEqual(ofCommits)
   })
 
   test('CONTRIBUTING.md says when to run each long group', () => {
     const page = readText('CONTRIBUTING.md')
-    const groups = listOf('hour long')
+    const groups = listOf('release long')
 
     expect(groups.filter((group) => !page.includes(`\`${group}\``))).toEqual([])
   })

@@ -1,5 +1,5 @@
 /**
- * A replica of mixed-batches.deferred.test.ts, of this version or of the last release. It counts with a map, a counter and a
+ * A replica of mixed-batches.real.test.ts, of this version or of the last release. It counts with a map, a counter and a
  * limiter, and prints each result with the times of its call, and each change of its role.
  */
 import { join, type ClientOptions } from 'conclave/recipes'

@@ -1,4 +1,4 @@
-/** A service of too-old.deferred.test.ts, of this version or of a release. It counts its start, and prints the count. */
+/** A service of too-old.real.test.ts, of this version or of a release. It counts its start, and prints the count. */
 import { join, type ClientOptions } from 'conclave/recipes'
 
 const options = JSON.parse(process.argv[2] ?? '') as ClientOptions

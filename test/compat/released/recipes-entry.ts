@@ -1,2 +1,2 @@
-/** The recipes as a module, for shared-work.deferred.test.ts to bundle with the sources of a release. */
+/** The recipes as a module, for shared-work.real.test.ts to bundle with the sources of a release. */
 export { join } from 'conclave/recipes'

@@ -1,5 +1,5 @@
 /**
- * A process of temporal.deferred.test.ts, of this version or of the last release: `temporal-process.ts OPTIONS`. It stores
+ * A process of temporal.real.test.ts, of this version or of the last release: `temporal-process.ts OPTIONS`. It stores
  * or reads an instant again and again, and prints each new outcome.
  */
 import { join, type ClientOptions } from 'conclave/recipes'

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { inspected } from '../../../packages/conclave/src/peer/monitoring/inspection.ts'
 import { viewOf } from './oracle.ts'
-import { runKinds, runSeed, type RunKind } from './random-runs.ts'
+import { runKinds, runSeed } from './random-runs.ts'
 import {
   addReady,
   ensemblesIn,
@@ -365,18 +365,7 @@ describe('members', () => {
 })
 
 describe('random runs', () => {
-  // For each commit, CI repeats only the kind that has the most parts.
-  const repeated: readonly RunKind[] =
-    process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? ['registry'] : runKinds
-
-  test.each(runKinds.filter((kind) => !repeated.includes(kind)))(
-    'a seed passes: %s',
-    async (kind) => {
-      expect((await runSeed(5, kind)).failure).toBeUndefined()
-    },
-  )
-
-  test.each(repeated)('two runs of one seed pass, and are equal: %s', async (kind) => {
+  test.each(runKinds)('two runs of one seed pass, and are equal: %s', async (kind) => {
     const { failure, world } = await runSeed(5, kind)
 
     expect(failure).toBeUndefined()

@@ -17,7 +17,7 @@ export const root = fileURLToPath(new URL('../../../', import.meta.url))
 
 /** Returns the path of the test file from the root of the repository. */
 export function testFileOf({ file }: InTests): string {
-  const paths = ['', '.long', '.deferred'].map((kind) => `${file}${kind}.test.ts`)
+  const paths = ['', '.long', '.deferred', '.real'].map((kind) => `${file}${kind}.test.ts`)
   const path = paths.find((one) => existsSync(root + one))
   if (path === undefined) throw new Error(`there is no test file ${file}`)
   return path

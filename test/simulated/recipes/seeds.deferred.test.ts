@@ -9,8 +9,6 @@ const usualKinds = ['embedded', 'socket', 'leaseless-port'] as const
 /** `npm run suite -- mutants` sets this. A planted bug must not depend on the first seeds, so a workload tries more for this long. */
 const searchMs = Number(process.env['CONCLAVE_SEARCH_MS'] ?? 0)
 const kinds = searchMs > 0 ? sessionKinds : usualKinds
-/** CI sets this for each commit. A recipe then gets one seed, and the recipes take turns with the kinds. */
-const isSample = process.env['CONCLAVE_TEST_SAMPLE'] === 'true'
 const limit = searchMs > 0 ? { timeout: 2 * searchMs } : {}
 
 describe('recipes under random faults', () => {
@@ -21,7 +19,6 @@ describe('recipes under random faults', () => {
       const recipe = await loadRecipe(name)
       const endMs = performance.now() + searchMs
       for (let seed = 1; seed <= kinds.length || performance.now() < endMs; seed += 1) {
-        if (isSample && seed - 1 !== recipeNames().indexOf(name) % kinds.length) continue
         const kind = kinds[(seed - 1) % kinds.length]
         const { failure } = await runSeed(recipe, seed, kind)
         expect(failure, `${kind}, seed ${seed}`).toBeUndefined()

@@ -1,4 +1,4 @@
-/** A service with `closeOnSignals`, for owned-peer.deferred.test.ts. Its arguments are a directory, an ensemble and what it does. */
+/** A service with `closeOnSignals`, for owned-peer.real.test.ts. Its arguments are a directory, an ensemble and what it does. */
 import { once } from 'node:events'
 import { join } from 'conclave/recipes'
 import { sleep } from '../../../../test/support/processes/waiting.ts'

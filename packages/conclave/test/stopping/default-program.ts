@@ -1,4 +1,4 @@
-/** A service without options for its shutdown, for default-signals.deferred.test.ts. Its arguments are the source of `join` as JSON, and a scenario. */
+/** A service without options for its shutdown, for default-signals.real.test.ts. Its arguments are the source of `join` as JSON, and a scenario. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

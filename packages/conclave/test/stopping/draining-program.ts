@@ -1,4 +1,4 @@
-/** A web service with `closeOnSignals`, for drain.deferred.test.ts. Its arguments are the source of `join` as JSON, and how it stops. */
+/** A web service with `closeOnSignals`, for drain.real.test.ts. Its arguments are the source of `join` as JSON, and how it stops. */
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join, type CloseOnSignalsOptions, type JoinSource } from 'conclave/recipes'

@@ -1,4 +1,4 @@
-/** A service that listens before it joins, for default-signals.deferred.test.ts. Its argument is the peer's directory. */
+/** A service that listens before it joins, for default-signals.real.test.ts. Its argument is the peer's directory. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { join } from 'conclave/recipes'

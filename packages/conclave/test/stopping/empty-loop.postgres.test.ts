@@ -1,4 +1,4 @@
-/** The connections to the database keep no process alive. empty-loop.deferred.test.ts has the other sources. */
+/** The connections to the database keep no process alive. empty-loop.real.test.ts has the other sources. */
 import { onTestFinished, test } from 'vitest'
 import { startPostgres } from '../../../../test/support/postgres/postgres-server.ts'
 import { expectEndByEmptyLoop, replicaOf } from './empty-loop.ts'

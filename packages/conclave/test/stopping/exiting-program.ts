@@ -1,4 +1,4 @@
-/** A script that ends by `process.exit()`, for exit.deferred.test.ts. Its arguments are the source of `join` as JSON, and how it exits. */
+/** A script that ends by `process.exit()`, for exit.real.test.ts. Its arguments are the source of `join` as JSON, and how it exits. */
 import { join, type JoinSource } from 'conclave/recipes'
 
 const [source = '', how = ''] = process.argv.slice(2)

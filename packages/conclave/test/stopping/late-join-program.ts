@@ -1,4 +1,4 @@
-/** A service that joins in its first request, for default-signals.deferred.test.ts. Its argument is the peer's directory. */
+/** A service that joins in its first request, for default-signals.real.test.ts. Its argument is the peer's directory. */
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,4 @@
-/** A service whose own signal listener uses the app, for signal-listeners.deferred.test.ts. Its arguments are the source of `join` as JSON, and a scenario. */
+/** A service whose own signal listener uses the app, for signal-listeners.real.test.ts. Its arguments are the source of `join` as JSON, and a scenario. */
 import { join, type JoinSource } from 'conclave/recipes'
 import { sleep } from '../../../../test/support/processes/waiting.ts'
 

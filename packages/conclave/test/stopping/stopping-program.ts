@@ -1,4 +1,4 @@
-/** A service with `closeOnSignals`, for stopping.deferred.test.ts. Its arguments are a directory and a scenario. */
+/** A service with `closeOnSignals`, for stopping.real.test.ts. Its arguments are a directory and a scenario. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import http2 from 'node:http2'

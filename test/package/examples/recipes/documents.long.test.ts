@@ -9,7 +9,7 @@ const flat = (text: string): string => text.replace(/^ +/gm, '')
 test('every example in the guides is run by a test', () => {
   const files = listFiles()
   const tests = files.filter((path) => /^test\/package\/examples\/.+\.test\.ts$/.test(path))
-  // readme.deferred.test.ts runs these files.
+  // readme.real.test.ts runs these files.
   const programs = ['examples/first-steps.ts', 'examples/report-job.ts']
   // order-mails.postgres.test.ts runs this one.
   programs.push('examples/order-mails.ts')

@@ -1,4 +1,4 @@
-/** U11, and the last check of the chain (B1). conclave/test/backup/remedies.deferred.test.ts has the remedies that need files. */
+/** U11, and the last check of the chain (B1). conclave/test/backup/remedies.real.test.ts has the remedies that need files. */
 import { describe, expect, test } from 'vitest'
 import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'

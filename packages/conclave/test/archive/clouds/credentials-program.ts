@@ -1,4 +1,4 @@
-/** Writes to the object store at the URL in its argument, once for each message, and sends the outcome. For credentials.deferred.test.ts. */
+/** Writes to the object store at the URL in its argument, once for each message, and sends the outcome. For credentials.real.test.ts. */
 import { sleep } from '../../../../../test/support/processes/waiting.ts'
 import { archiveOption } from '../../../src/archive/url/archive-options.ts'
 import { openArchive } from '../../../src/archive/open-archive.ts'

@@ -132,7 +132,7 @@ describe('level snapshot', () => {
         const snapshot = await open(directory)
         try {
           // Either the loaded data is what was written, or LevelDB hides all of it, as if there had been
-          // no checkpoint. Then the log shows that the snapshot is wrong (store.long.test.ts).
+          // no checkpoint. Then the log shows that the snapshot is wrong (store.real.test.ts).
           const loaded = await snapshot.load()
           if (loaded !== null) expect(loaded.summary).toStrictEqual(replica.summary)
         } finally {

@@ -22,7 +22,9 @@ test.each(withNames)('the long groups run every named program of %s', (path) => 
 })
 
 /** No group picks from more names. */
-const ofAllSeeds = Array.from({ length: 40 }, (_, at) => commandsOf('hour', at + 1)).flat()
+const ofAllSeeds = Array.from({ length: 40 }, (_, at) =>
+  commandsOf('release checks long', at + 1),
+).flat()
 
 test.each(withNames)('every program that a seed picks from %s exists', (path) => {
   const lines = ofAllSeeds.map(expanded).filter((line) => line.includes(path))

@@ -1,4 +1,4 @@
-/** `app.shutdownSignal` without a stop signal. stopping/stopping.deferred.test.ts has `closeOnSignals`. */
+/** `app.shutdownSignal` without a stop signal. stopping/stopping.real.test.ts has `closeOnSignals`. */
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { conclave } from 'conclave/fastify'

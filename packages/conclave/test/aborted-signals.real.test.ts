@@ -53,7 +53,7 @@ const ofPeer: Table<Peer> = {
   },
   handOver: (peer, call) => peer.handOver(call),
   backup: (peer, call) => peer.backup(call)[Symbol.asyncIterator]().next(),
-  // Closes the peer even if the signal is aborted: see ensemble.long.test.ts.
+  // Closes the peer even if the signal is aborted: see ensemble.real.test.ts.
   close: 'other',
   status: 'none',
   renewCertificates: 'none',
