@@ -109,12 +109,14 @@ test('a new queue keeps format 1 after a deploy that has stopped the old process
 
 test('keep waits for the last old process, and then an old one is refused and changes nothing', async () => {
   await using group = await ensemble({ peers: 1 })
-  const [old, app] = [await appOf(group, 'old'), await appOf(group, 'new')]
+  const errors: unknown[] = []
+  const [old, app] = [await appOf(group, 'old'), await appOf(group, 'new', errors)]
   const queue = app.queue('q', { keep: { ms: 600_000 } })
   queue.work(() => 'sent')
   await group.advance(40_000)
   expect(await old.queue('q').run(1)).toBe('sent')
   expect(await formatOf(app, 'q')).toBe(1)
+  expect(errors.map(String)).toEqual([expect.stringMatching(/keep .* does not apply yet/)])
 
   await old.close()
   await group.advance(31_000)

@@ -129,7 +129,7 @@ export class QueueState {
       return needsUpgrade && mayUpgrade ? { ...settings, format: latestFormat } : settings
     })
     this.#stored.producer = this.#stored[role] = storable
-    if (storable !== given) this.#upgradePollMs = this.clock.localMs + upgradePollMs
+    if (storable !== given) this.#postponeKeep()
     this.#compareOptions()
     return true
   }
@@ -180,6 +180,14 @@ export class QueueState {
       }
     }
     return retry(this.dependenciesIn(session), write, { onConflict: 'retry', signal })
+  }
+
+  #postponeKeep(): void {
+    const isFirst = this.#upgradePollMs === -Infinity
+    this.#upgradePollMs = this.clock.localMs + upgradePollMs
+    if (!isFirst) return
+    const message = `option keep of ${this.what} does not apply yet, because it would lock out the processes of 0.12.0: it applies once none is left, if this process may read the app's members`
+    this.host.onError(asNotice(new CoordinationError('UNIMPLEMENTED', message)), this.what)
   }
 
   /** An app that may not read its members, or not write the record, keeps the older format. */

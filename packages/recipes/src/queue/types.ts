@@ -121,6 +121,8 @@ export interface ListedJob {
   readonly endedAt: Date | undefined
   /** The error of its last attempt that failed. For a job that is done, why its result could not be stored. */
   readonly error: RecordedError | undefined
+  /** How far the hook `onFailed` has got with a failed job; `undefined` if its worker had none. */
+  readonly onFailed: 'due' | 'running' | 'done' | 'failed' | undefined
   /** The last value of `progress`. */
   readonly progress: unknown
 }

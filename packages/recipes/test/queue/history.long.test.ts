@@ -64,6 +64,18 @@ describe('history', () => {
     expect(seen).toEqual(range(400))
   })
 
+  test('gives way even if the queue is far beyond a maxBytes that was lowered', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const queue = (await memberOf(group)).app.queue('q')
+    await queue.addAll(numbered(4_400).map((job) => ({ ...job, keepMs: dayMs })))
+    const worker = queue.work(() => undefined, { concurrency: 1_000 })
+    await group.advance(100)
+    await worker.stop()
+    await (await memberOf(group)).app.queue('q', { maxBytes: 10_000 }).add(1)
+    const { waiting, done } = await queue.counts()
+    expect([waiting, done > 0, done < 16]).toEqual([1, true, true])
+  })
+
   test('has no large result that run() has returned', async () => {
     await using group = await ensemble({ peers: 1 })
     const queue = (await memberOf(group)).app.queue<number, Uint8Array>('q', { maxBytes: 100_000 })
@@ -154,6 +166,7 @@ describe('onFailed', () => {
       state: 'failed',
       attempts: 2,
       error: { message: 'throw 2' },
+      onFailed: 'done',
     })
     await group.advance(60_000)
     expect(await queue.counts()).toMatchObject({ ...none, bytes: 0 })

@@ -158,9 +158,11 @@ function rowOfJob({
   dueAt,
   key,
   error,
+  onFailed,
 }: ListedJob): readonly string[] {
   const [added, due] = [timeText(addedAt.getTime()), timeText(dueAt?.getTime())]
-  return [id, state, String(attempts), added, due, key ?? '-', errorText(error)]
+  const shown = onFailed === undefined ? state : `${state}, onFailed ${onFailed}`
+  return [id, shown, String(attempts), added, due, key ?? '-', errorText(error)]
 }
 
 async function get(invocation: QueuesInvocation, path: string): Promise<number | undefined> {

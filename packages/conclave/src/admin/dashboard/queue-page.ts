@@ -119,11 +119,12 @@ function queuePage({ queue, state, page }: Reading, { query, isWritable }: JobQu
 /** With `writablePath`, each job gets its buttons. */
 function jobTable(jobs: readonly ListedJob[], writablePath: string | undefined): Markup {
   const rows = jobs.map((job) => {
-    const { id, key, attempts, addedAt, error } = job
+    const { id, key, attempts, addedAt, error, onFailed } = job
+    const hook = onFailed && html` <small>onFailed ${onFailed}</small>`
     return html`<tr>
       <td>${named(id)} ${key !== undefined && html`<small>key ${named(key)}</small>`}</td>
       ${cell('Added', [moment(addedAt.getTime(), 'seconds'), laterTime(job)])}
-      ${cell('Attempts', [attempts, error && html` <small class="bad">${errorText(error)}</small>`])}
+      ${cell('Attempts', [attempts, error && html` <small class="bad">${errorText(error)}</small>`, hook])}
       ${writablePath !== undefined && html`<td>${jobButtons(job, writablePath)}</td>`}
     </tr>`
   })

@@ -92,6 +92,7 @@ export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob
     dueAt: job.state === undefined ? new Date(dueMsOf(job, createdMs)) : undefined,
     endedAt: endedMs === undefined ? undefined : new Date(endedMs),
     error,
+    onFailed: job.hook,
     progress: progress === undefined ? undefined : unpackValue(Buffer.from(progress, 'base64')),
   }
 }

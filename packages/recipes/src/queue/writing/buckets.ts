@@ -5,16 +5,19 @@ import { ignoring } from '../../support/error-codes.ts'
 import { bucketCount, bucketsOf, type QueueLayout } from '../format/layout.ts'
 
 /**
- * A folder that needs more buckets than this gets all at once, because each creation can cost the other writers a conflict.
- * An empty queue keeps this many.
+ * An empty queue keeps this many buckets for each folder. A folder that needs more in quick succession gets all at once,
+ * because each creation can cost the other writers a conflict.
  */
 const fewCount = 3
+const quickMs = 1_000
 
 /** What one writer knows of the buckets. A stale view causes a conflict. */
 export class Buckets {
   readonly #layout: QueueLayout
   /** The buckets that exist; `all` if none is missing. */
   #known: ReadonlySet<string> | 'all' | undefined
+  /** The local time at which this writer has last created some. */
+  #createdMs = -Infinity
 
   constructor(layout: QueueLayout) {
     this.#layout = layout
@@ -36,15 +39,17 @@ export class Buckets {
   }
 
   /** Adds the creation of the missing parents of these znodes to a transaction. */
-  create(txn: Transaction, paths: Iterable<string>): void {
+  create(txn: Transaction, paths: Iterable<string>, localMs: number): void {
     const known = this.#known
     if (known === undefined || known === 'all') return
     const missing = new Set<string>()
     for (const path of paths) if (!known.has(parentOf(path))) missing.add(parentOf(path))
+    const isQuick = localMs < this.#createdMs + quickMs
     for (const [folder, needed] of Map.groupBy(missing, parentOf)) {
       const absent = bucketsOf(folder).filter((bucket) => !known.has(bucket))
-      const isBusy = bucketCount - absent.length + needed.length > fewCount
+      const isBusy = needed.length + (isQuick ? bucketCount - absent.length : 0) > fewCount
       for (const bucket of isBusy ? absent : needed) txn.create(bucket)
+      this.#createdMs = localMs
       this.forget()
     }
   }

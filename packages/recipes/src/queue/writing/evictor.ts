@@ -27,7 +27,8 @@ export class Evictor {
   readonly #state: QueueState
   /** The next to go first. */
   #candidates: Candidate[] = []
-  #hasMore = false
+  /** The size of the jobs that the scan has found beyond those. */
+  #moreBytes = 0
   /** The local time until which the last scan is good. */
   #scannedUntilMs = -Infinity
   #isWanted = false
@@ -63,10 +64,10 @@ export class Evictor {
   makeRoom(draft: Draft, bytes: number): Room {
     const targetBytes = draft.growth.bytes - bytes
     const rest = this.#candidates.slice(this.#passedCount)
-    if (rest.reduce((sum, one) => sum + one.bytes, 0) < bytes) {
-      if (this.#hasMore) this.#scannedUntilMs = -Infinity
+    if (bytesOf(rest) + this.#moreBytes < bytes) {
       if (this.#state.clock.localMs < this.#scannedUntilMs) return 'none'
-    } else {
+    } else if (rest.length === 0) this.#scannedUntilMs = -Infinity
+    else {
       for (const { place } of rest) {
         if (this.#passedCount === this.#readCount || !draft.hasRoomFor(0)) break
         this.#passedCount += 1
@@ -108,8 +109,12 @@ export class Evictor {
     })
     found.sort((a, b) => Number(b.isHistory) - Number(a.isHistory) || a.sinceMs - b.sinceMs)
     this.#candidates = found.slice(0, scanning.maxCount)
-    this.#hasMore = found.length > scanning.maxCount
+    this.#moreBytes = bytesOf(found.slice(scanning.maxCount))
     const { localMs } = clock
     this.#scannedUntilMs = localMs + Math.max(scanning.minMs, scanning.factor * (localMs - beganMs))
   }
+}
+
+function bytesOf(candidates: readonly Candidate[]): number {
+  return candidates.reduce((sum, { bytes }) => sum + bytes, 0)
 }

@@ -266,7 +266,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     const usage = draft.usage === undefined ? undefined : Buffer.from(draft.usage)
     const usageVersion = state.usage.version
     if (usage !== undefined) txn.set(layout.usage, usage, usageVersion)
-    if (draft.hasAdds) this.#buckets.create(txn, createdPaths(layout, draft))
+    if (draft.hasAdds) this.#buckets.create(txn, createdPaths(layout, draft), clock.localMs)
     const batchesAfter = addOperations(txn, layout, draft)
     for (const plan of plans) plan.onSending(txn)
 
