@@ -68,6 +68,7 @@ export class QueueState {
   #upgradePollMs = -Infinity
   #hasObservedRollout = false
   #session: Session | undefined
+  #rootCzxid: number | undefined
 
   constructor(host: QueueHost, name: string, path: string) {
     const { clock, entropy } = host.sessions
@@ -151,6 +152,11 @@ export class QueueState {
   async #read(session: Session, signal?: AbortSignal): Promise<boolean> {
     const { root, usage } = this.layout
     const [found, used] = await findEach(session, [root, usage], { read: 'linearizable', signal })
+    // The options that this app has stored are gone if the queue was deleted, or restored to an earlier state.
+    const isRestored = session !== this.#session && (found?.stat.mzxid ?? 0) < this.settings.mzxid
+    if (isRestored || found?.stat.czxid !== this.#rootCzxid)
+      this.#stored.worker = this.#stored.producer = {}
+    this.#rootCzxid = found?.stat.czxid
     // No cached version outlives its session: after a restore, the zxids and versions are lower.
     if (session !== this.#session) {
       this.#session = session
@@ -207,10 +213,9 @@ export class QueueState {
     if (emptyRoot !== undefined && emptyRoot.data.length > 0) return
     if (emptyRoot === undefined) await ensureZnode(this.dependenciesIn(session), parentOf(root))
     const format = (await this.#observeRollout(session)) === 'current' ? latestFormat : 1
-    // The queue may have been deleted since this app stored its options. No job may start without them.
+    // No job may start without the options.
     const options = format === latestFormat ? this.#given : withoutKeep(this.#given)
     const settings = withOptions({ ...defaultSettings, format }, options, false)
-    this.#stored.worker = this.#stored.producer = {}
     const txn = session.txn()
     if (emptyRoot === undefined) txn.create(root, formatSettings(settings))
     else txn.set(root, formatSettings(settings), emptyRoot.stat.version)

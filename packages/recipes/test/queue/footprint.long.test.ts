@@ -78,6 +78,24 @@ describe('delete()', () => {
     expect(await queue.counts()).toMatchObject({ ...none, running: 1, waiting: 1, maxBytes: 5_000 })
   })
 
+  test('makes a worker store its options again in a queue that another process has created anew', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+    const [queue, other] = [
+      app.queue('q', { maxRunning: 1 }),
+      (await memberOf(group)).app.queue('q'),
+    ]
+    const worker = queue.work(String)
+    await group.advance(100)
+    await worker.stop()
+    await other.delete()
+    await other.addAll(numbered(4))
+    queue.work(hang)
+    await group.advance(100)
+    expect(await queue.counts()).toMatchObject({ running: 1 })
+    expect(errors).toEqual([])
+  })
+
   test('loses no job that is added meanwhile', async () => {
     await using group = await ensemble({ peers: 1 })
     const producer = (await memberOf(group)).app.queue('q')

@@ -127,6 +127,20 @@ describe('an id', () => {
     expect(await queue.add('again', { id: 'a' })).toMatchObject({ isNew: true })
   })
 
+  test('gives run() the result of a job that replaces its own, and not of one that follows a removal', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const [a, b] = [(await memberOf(group)).app.queue('q'), (await memberOf(group)).app.queue('q')]
+    b.work(({ data }) => data)
+    const outcomes = Promise.allSettled(
+      ['replaced', 'removed'].map((id) => a.run('ada', { id, delayMs: 5_000 })),
+    )
+    await group.advance(100)
+    await b.add('bob', { id: 'replaced', replace: true, delayMs: 5_000 })
+    await b.add('cy', { id: 'replaced', replace: true })
+    await Promise.all([b.remove('removed'), b.run('bob', { id: 'removed' })])
+    expect(await outcomes).toMatchObject([{ value: 'cy' }, { reason: { code: 'NO_NODE' } }])
+  })
+
   test('is listed once while a replaced job still runs, and each row is what get returns', async () => {
     await using group = await ensemble({ peers: 1 })
     const [queue] = await withRunningJob(group)
@@ -156,31 +170,67 @@ describe('an id', () => {
     expect(raceCount).toBeGreaterThan(3)
     expect(await adder.counts()).toMatchObject(none)
   })
+})
+
+describe('after an add has rejected although its job was stored', () => {
+  /** Adds 7 with the id `a` while there is no quorum. */
+  async function rejectedAdd(
+    group: TestEnsemble,
+    by: 'timeout' | 'signal' = 'timeout',
+  ): Promise<Queue> {
+    const queue = (await memberOn(group, group.leader!.id)).app.queue('q')
+    const followers = group.peers.filter(({ id }) => id !== group.leader!.id)
+    await queue.add(6, { id: 'b' })
+    for (const { id } of followers) group.pause(id)
+    const aborting = new AbortController()
+    const adding = queue.add(7, { id: 'a', timeoutMs: 200, signal: aborting.signal })
+    if (by === 'signal') void group.clock.sleep(100).then(() => aborting.abort())
+    await expect(adding).rejects.toMatchObject({ outcome: 'unknown' })
+    for (const { id } of followers) group.resume(id)
+    await group.advance(5_000)
+    return queue
+  }
 
   test.each([
-    ['the same data adds nothing', 7, [6, 7]],
-    ['other data adds a job', 8, [6, 7, 8]],
-  ])(
-    'whose add has rejected and run: a repeat with %s, and a later one adds again',
-    async (_, data, expected) => {
-      await using group = await ensemble({ peers: 3 })
-      const queue = (await memberOn(group, group.leader!.id)).app.queue('q')
-      const followers = group.peers.filter(({ id }) => id !== group.leader!.id)
-      const sent: unknown[] = []
-      queue.work((job) => void sent.push(job.data))
-      await queue.run(6, { id: 'b' })
-      for (const { id } of followers) group.pause(id)
-      await expect(queue.add(7, { id: 'a', timeoutMs: 200 })).rejects.toMatchObject({
-        outcome: 'unknown',
-      })
-      for (const { id } of followers) group.resume(id)
-      await group.advance(5_000)
-      expect(sent).toEqual([6, 7])
+    ['a repeat adds nothing', 'timeout', 7, [6, 7]],
+    ['an add of other data is a new job', 'timeout', 8, [6, 7, 8]],
+    ['an add is a new job if the caller had aborted', 'signal', 7, [6, 7, 7]],
+  ] as const)('and has run, %s, and so is the next add', async (_, by, data, expected) => {
+    await using group = await ensemble({ peers: 3 })
+    const queue = await rejectedAdd(group, by)
+    const sent: unknown[] = []
+    queue.work((job) => void sent.push(job.data))
+    await group.advance(100)
+    await queue.add(data, { id: 'a' })
+    await group.advance(100)
+    expect(sent).toEqual(expected)
+    expect(await queue.add(7, { id: 'a' })).toMatchObject({ isNew: true })
+  })
 
-      await queue.add(data, { id: 'a' })
-      await group.advance(100)
-      expect(sent).toEqual(expected)
-      expect(await queue.add(7, { id: 'a' })).toMatchObject({ isNew: true })
-    },
-  )
+  test('and has run, a repeat with run() is not told to run it again', async () => {
+    await using group = await ensemble({ peers: 3 })
+    const queue = await rejectedAdd(group)
+    queue.work(() => 'sent')
+    await group.advance(100)
+    await expect(queue.run(7, { id: 'a' })).rejects.toMatchObject({ code: 'RESULT_LOST' })
+  })
+
+  test.each<[string, (queue: Queue) => Promise<unknown>]>([
+    ['removed', (queue) => queue.remove('a')],
+    ['cleared', (queue) => queue.clear({ state: 'waiting' })],
+    ['deleted', (queue) => queue.delete({ dropJobs: true })],
+  ])('and was %s, a repeat adds it', async (_, remove) => {
+    await using group = await ensemble({ peers: 3 })
+    const queue = await rejectedAdd(group)
+    await remove(queue)
+    expect(await queue.add(7, { id: 'a' })).toMatchObject({ isNew: true })
+  })
+
+  test('and another process has deleted its queue, a repeat adds it', async () => {
+    await using group = await ensemble({ peers: 3 })
+    const queue = await rejectedAdd(group)
+    const { app } = await memberOf(group)
+    await app.queue('q').delete({ dropJobs: true })
+    expect(await queue.add(7, { id: 'a' })).toMatchObject({ isNew: true })
+  })
 })

@@ -126,6 +126,7 @@ async function clear(link: QueueLink, options: ClearOptions): Promise<number> {
     { signal: options.signal, timeoutMs: options.timeoutMs },
     sessions.clock,
   )
+  link.writer.unanswered.forgetAll()
   const { names } = await findBatches(link, what, limits(), (one) => one === state)
   const counts = await changeEach(link, what, limits, names, (name) => clearBatch(name, state))
   return counts.reduce((sum, count) => sum + count, 0)
@@ -168,6 +169,7 @@ async function deleteQueue(link: QueueLink, options: QueueDeleteOptions = {}): P
       throw refusal(
         `it has ${jobCount === 1 ? '1 job' : `${jobCount} jobs`}; let them finish, or pass dropJobs: true, or --drop-jobs to the command`,
       )
+    link.writer.unanswered.forgetAll()
     await changeEach(link, what, limits, names, (name) => purgeBatch(name, dropsJobs))
     const isDeleted = await sessions.writing(what, limits(), (signal) =>
       orUnknown(

@@ -16,7 +16,7 @@ export async function resultOf(
   onRead: (bytes: number) => void,
 ): Promise<unknown> {
   const { session, layout, signal } = reading
-  const { id } = added
+  const { id, origin = formatPlace(added.place) } = added
   for (let { place } = added; ;) {
     const job = (await whenOver(reading, place))?.job
     if (job?.state === 'failed') throw jobFailedError(id, what, job.error)
@@ -35,14 +35,21 @@ export async function resultOf(
         return unpackValue(result.data)
       }
     }
-    // A job that takes the id of a removed one has nothing to do with this call.
-    const successor = job?.fate === 'removed' ? undefined : await locateJob(reading, id)
-    if (successor === undefined || formatPlace(successor.place) === formatPlace(place)) {
-      const message = `job ${id} of ${what} is gone: it was removed, or its result was kept for less time than this process took to read it; call run() again`
-      throw new CoordinationError('NO_NODE', message)
-    }
+    // Any other job that has the id by now has nothing to do with this call.
+    const successor = await locateJob(reading, id)
+    if (successor?.job.origin !== origin || formatPlace(successor.place) === formatPlace(place))
+      throw goneError(added, what)
     place = successor.place
   }
+}
+
+function goneError({ id, isRepeat }: PlacedJob, what: string): CoordinationError {
+  if (isRepeat === true) {
+    const message = `job ${id} of ${what} was added by an earlier call that had rejected, and has ended since, so its result is lost: pass keepMs if you repeat such calls`
+    return new CoordinationError('RESULT_LOST', message, { outcome: 'unknown' })
+  }
+  const message = `job ${id} of ${what} is gone: it was removed, or its result was kept for less time than this process took to read it; call run() again`
+  return new CoordinationError('NO_NODE', message)
 }
 
 /** Waits until a job is finished, removed or replaced, and returns it. Returns `undefined` once it is gone. */

@@ -50,6 +50,8 @@ export interface JobTerms {
   readonly retry?: RetryRules | undefined
   /** The place of a running job that this one has replaced. This one waits until that is gone. */
   readonly after?: string | undefined
+  /** The place of the first of the jobs that have replaced each other up to this one. `run` follows only such a line. */
+  readonly origin?: string | undefined
 }
 
 /** The stored form of a job. Times are the leader's. */

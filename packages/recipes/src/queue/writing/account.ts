@@ -20,6 +20,8 @@ const rereading = { afterMs: 1_000, afterPart: 1 / 16 }
 const folding = { tolerated: 16, idleMs: 600_000, maxCount: 1_000 }
 
 export class Account {
+  /** The number of transactions that the receipt has counted. */
+  commitCount = 0
   readonly #layout: QueueLayout
   #path: string | undefined
   #receipt: Receipt | undefined
@@ -91,7 +93,9 @@ export class Account {
   }
 
   onWritten(receipt: Receipt): Receipt {
-    this.#ownBytes = parseSize(receipt.data).bytes
+    const { bytes, batch } = parseSize(receipt.data)
+    this.#ownBytes = bytes
+    this.commitCount = batch
     return (this.#receipt = receipt)
   }
 

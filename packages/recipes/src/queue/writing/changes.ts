@@ -30,8 +30,8 @@ export interface ChangeContext {
   readonly dataOf: (place: JobPlace) => Uint8Array | undefined
   /** Deletes finished jobs of this size from the draft. */
   readonly makeRoom: (bytes: number) => Room
-  /** Returns the place of a job if its add has rejected, although it was stored, and this one repeats it. */
-  readonly placeOfRepeated: (job: CheckedJob) => JobPlace | undefined
+  /** Returns the job whose add has rejected although it was stored, if this one repeats it. */
+  readonly repeated: (job: CheckedJob) => PlacedJob | undefined
 }
 
 /** One call's part of a transaction. */
@@ -51,6 +51,10 @@ export interface Change<Result = unknown> {
 
 export interface PlacedJob extends AddedJob {
   readonly place: JobPlace
+  /** That of the job, if it has replaced another. */
+  readonly origin?: string | undefined
+  /** True if it was added by an earlier call that has rejected, and may have ended since. */
+  readonly isRepeat?: true
 }
 
 /** The first jobs of a list, which are stored. The rest did not fit into the transaction, or met the `refusal`. */
@@ -92,10 +96,10 @@ function addJob(
   if (id !== undefined && isTaken && !job.replaces) {
     if (isAwaited === true && found.job.isAwaited !== true)
       draft.put(found.place, { ...found.job, isAwaited })
-    return { id, isNew: false, place: found.place }
+    return { id, isNew: false, place: found.place, origin: found.job.origin }
   }
-  const repeated = context.placeOfRepeated(job)
-  if (id !== undefined && repeated !== undefined) return { id, isNew: false, place: repeated }
+  const repeated = context.repeated(job)
+  if (repeated !== undefined) return { ...repeated, isNew: false, isRepeat: true }
   const bytes = data.length + weightOf(terms)
   const lackingBytes = context.bytes + draft.growth.bytes + bytes - context.maxBytes
   if (lackingBytes > 0) {
@@ -104,8 +108,9 @@ function addJob(
     if (room === 'made') return addJob(draft, job, context)
     return room === 'later' ? room : bytes
   }
-  const place = draft.add(data, priority, found ? takeOver(draft, found, terms) : terms)
-  return { id: id ?? formatPlace(place), isNew: !isTaken, place }
+  const stored = found ? takeOver(draft, found, terms) : terms
+  const place = draft.add(data, priority, stored)
+  return { id: id ?? formatPlace(place), isNew: !isTaken, place, origin: stored.origin }
 }
 
 /** Takes the id from its holder, and returns the terms of the job that follows it. */
@@ -122,7 +127,8 @@ function takeOver(draft: Draft, { place, job, state }: Found, terms: JobTerms): 
   else draft.put(place, discarded(job, 'replaced'))
   if (state === undefined || state === 'failed' || state === 'done') return terms
   const after = state === 'running' ? formatPlace(place) : job.after
-  return { ...terms, isAwaited: terms.isAwaited ?? job.isAwaited, after }
+  const origin = job.origin ?? formatPlace(place)
+  return { ...terms, isAwaited: terms.isAwaited ?? job.isAwaited, after, origin }
 }
 
 function fullError(draft: Draft, jobBytes: number, context: ChangeContext): CoordinationError {

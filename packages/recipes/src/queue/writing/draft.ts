@@ -238,6 +238,6 @@ function textBytesOf({
   retry,
 }: Job): number {
   const errorBytes = error === undefined ? 0 : 3 * JSON.stringify(error).length
-  const rest = retry === undefined ? 120 : 220
+  const rest = retry === undefined ? 200 : 300
   return rest + 6 * (id.length + formerId.length + key.length) + progress.length + errorBytes
 }

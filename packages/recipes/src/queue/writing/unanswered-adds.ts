@@ -4,12 +4,12 @@
  */
 import { hash } from 'node:crypto'
 import type { CheckedJob } from '../arguments.ts'
-import type { JobPlace } from '../format/layout.ts'
+import type { PlacedJob } from './changes.ts'
 
 const limits = { ms: 600_000, count: 10_000 }
 
 interface UnansweredAdd {
-  readonly place: JobPlace
+  readonly placed: PlacedJob
   readonly digest: string
   /** A local time. */
   readonly untilMs: number
@@ -32,27 +32,32 @@ export class UnansweredAdds {
     return true
   }
 
-  /** Returns the place of the job that this one repeats, if it does. */
-  placeOf({ terms: { id }, data, replaces }: CheckedJob): JobPlace | undefined {
+  /** Returns the job that this one repeats, if it does. */
+  find({ terms: { id }, data, replaces }: CheckedJob): PlacedJob | undefined {
     const add = id === undefined || replaces ? undefined : this.#adds.get(id)
-    return add !== undefined && add.digest === digestOf(data) ? add.place : undefined
+    return add !== undefined && add.digest === digestOf(data) ? add.placed : undefined
   }
 
   /** Notes that the add of a job has taken effect. */
   onApplied(
     { terms: { id }, data, replaces }: CheckedJob,
-    place: JobPlace,
+    placed: PlacedJob,
     isAnswered: boolean,
   ): void {
     if (id === undefined) return
     this.forget(id)
     if (isAnswered || replaces) return
     if (this.#adds.size === limits.count) this.forget(this.#adds.keys().next().value ?? '')
-    this.#adds.set(id, { place, digest: digestOf(data), untilMs: this.#times.localMs + limits.ms })
+    this.#adds.set(id, { placed, digest: digestOf(data), untilMs: this.#times.localMs + limits.ms })
   }
 
   forget(id: string): void {
     this.#adds.delete(id)
+  }
+
+  /** Call this if the jobs may have gone without having run. */
+  forgetAll(): void {
+    this.#adds.clear()
   }
 }
 

@@ -144,6 +144,14 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       buckets.forget()
     }
     let [addedBytes, createsJobs] = [0, false]
+    // A repeat writes nothing, so no conflict would show that the queue has gone.
+    if (
+      !this.unanswered.isEmpty &&
+      calls.some(({ item }) => item.adds?.some((job) => this.unanswered.find(job)))
+    ) {
+      this.#loadedIn = undefined
+      account.forget()
+    }
     for (const { item } of calls) {
       if (item.adds !== undefined) addedBytes += item.bytes + item.adds.length * jobOverheadBytes
       createsJobs ||= item.adds !== undefined || item.needsData === true
@@ -155,8 +163,12 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       if (!(await state.load(session, role))) return
       this.#loadedIn = session
     }
-    if (account.receipt === undefined && (addedBytes > 0 || account.isOpened))
+    if (account.receipt === undefined && (addedBytes > 0 || account.isOpened)) {
+      const { commitCount } = account
       await account.open(state.dependenciesIn(session))
+      // The queue was deleted, or a restore has undone commits.
+      if (account.commitCount < commitCount) this.unanswered.forgetAll()
+    }
     if (createsJobs && !buckets.areKnown) await buckets.read(session)
     const { maxBytes } = state.settings.value
     if (addedBytes > 0 && account.isStale(addedBytes, maxBytes, localMs))
@@ -221,7 +233,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       bytes: this.#account.bytes,
       dataOf: (place) => readings.data.get(formatPlace(place)),
       makeRoom: (bytes) => this.#evictor.makeRoom(draft, bytes),
-      placeOfRepeated: (job) => this.unanswered.placeOf(job),
+      repeated: (job) => this.unanswered.find(job),
     }
     const plans = Array.from(this.workers, (worker) => worker.beginPlan(draft, session))
     const results = new Map<Call, unknown>()
@@ -296,12 +308,20 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     for (const plan of plans) await plan.onCommitted(commit)
     this.drops.add(this.#evictor.onCommitted())
     const hasUnanswered = !this.unanswered.isEmpty
-    for (const [{ call, item }, result] of results) {
-      if (item.adds !== undefined && (hasUnanswered || call.isSettled))
-        for (const [at, { place }] of (result as Admitted).placed.entries())
-          this.unanswered.onApplied(item.adds[at] as CheckedJob, place, !call.isSettled)
-      call.resolve(result)
+    for (const [one, result] of results) {
+      if (one.item.adds !== undefined && (hasUnanswered || one.call.isSettled))
+        this.#onAdded(one, result as Admitted)
+      one.call.resolve(result)
     }
+  }
+
+  #onAdded({ item, call }: Call, { placed }: Admitted): void {
+    for (const [at, job] of placed.entries())
+      this.unanswered.onApplied(item.adds?.[at] as CheckedJob, job, !call.isSettled)
+    // A caller that has aborted does not repeat its add, so the next one with that id is a new job.
+    call.promise.catch((error: unknown) => {
+      if (codeOf(error) === 'ABORTED') for (const { id } of placed) this.unanswered.forget(id)
+    })
   }
 
   async #onConflict(draft: Draft, error: unknown, signal: AbortSignal): Promise<void> {
