@@ -215,7 +215,7 @@ describe('a zoo.cfg', () => {
   test('accepts a key store with the older encryption', async () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
     const cipher = { cipher: 'aes-256-cbc', passphrase: 'secret' }
-    const key = privateKey.export({ type: 'sec1', format: 'pem', ...cipher }).toString()
+    const key = privateKey.export({ type: 'sec1', format: 'pem', ...cipher })
     expect(key).toContain('DEK-Info: AES-256-CBC')
     const { options } = await readZooCfg(await securedCfg('ssl.clientAuth=none', key))
 

@@ -46,7 +46,7 @@ export function certificateOf(secret: Uint8Array): SecretCertificate {
   const signed = der('sequence', version3, serial, ed25519, name, validity, name, publicKey)
   const signature = der('bitString', [0], sign(null, signed, key))
   return {
-    key: String(key.export({ type: 'pkcs8', format: 'pem' })),
+    key: key.export({ type: 'pkcs8', format: 'pem' }),
     certificate: new X509Certificate(der('sequence', signed, ed25519, signature)),
   }
 }
