@@ -2,15 +2,12 @@
  * Shares one watch per znode among all `Value` objects of a session or an app. Listeners are held weakly, so a request
  * handler can create a `Value` for each request without leaking it.
  */
-import type { ReadResult } from '@conclave/core'
+import type { ReadResult, Session } from '@conclave/core'
 import type { Sessions } from '../support/calls/sessions.ts'
 import { ZnodeView } from '../support/ownership/znode-view.ts'
 
-/**
- * Receives each state of the znode; `undefined` if it does not exist. `synced` says that a new session has caught up:
- * the next state is authoritative, even if it is older than the last, because the ensemble may have lost writes.
- */
-export type Listener = (znode: ReadResult | undefined | 'synced') => void
+/** Receives each state of the znode, `undefined` if it does not exist, and the session that has seen it. */
+export type Listener = (znode: ReadResult | undefined, session: Session) => void
 
 /** A listener's subscription. */
 export interface Following {
@@ -53,13 +50,15 @@ class Follower {
     let isFirst = true
     this.#work = sessions.eachSession(`value ${path}`, (session, signal) => {
       const view = new ZnodeView(session, path, 'node')
-      const notify: Listener = (state) => {
-        for (const listener of this.#alive()) listener(state)
+      const notify = (): void => {
+        const znode = view.znodes.get(path)
+        for (const listener of this.#alive()) listener(znode, session)
       }
-      const sync = (): Promise<void> => session.sync({ signal }).then(() => notify('synced'))
+      // A new session can be on a server that lags, and its first state replaces even a later one.
+      const sync = (): Promise<void> => session.sync({ signal }).then(() => undefined)
       const prepare = isFirst ? undefined : sync
       isFirst = false
-      return view.followAsCopy(signal, () => notify(view.znodes.get(path)), { prepare })
+      return view.followAsCopy(signal, notify, { prepare })
     })
   }
 

@@ -48,7 +48,7 @@ export class LargeChange {
       const { text: stored, znode } = await this.#commit(value)
       const text = this.#computed?.text ?? stored
       const isLatest = znode !== undefined && textOf(znode) === stored
-      if (isLatest) reader.take({ stat: znode.stat, stored, content: { text } })
+      if (isLatest) reader.take({ stat: znode.stat, stored, content: { text } }, value.session)
       // The change is applied, so a failed refresh must not fail the call.
       else await reader.read(value).catch(() => undefined)
       return text

@@ -19,6 +19,7 @@ import { inSession, sessionsOf, untilOver, type Sessions } from '../support/call
 import { isInOutage, outageEnd } from '../support/calls/storage-outage.ts'
 import { ExactWriter, type TextChange } from './exact-writer.ts'
 import { followValue, type Following } from './followers.ts'
+import { LatestState } from './latest-state.ts'
 import { LargeChange, type LargeParts } from './large-change.ts'
 import type { ValueZnode } from './large/chunks.ts'
 import { LargeReader, type Content, type Reading } from './large/large-reader.ts'
@@ -75,13 +76,7 @@ export class Value<T> implements AsyncDisposable {
   readonly #context: { readonly clock: Clock; readonly entropy: Entropy }
   readonly #large: LargeParts | undefined
   #current: T
-  /** The zxid that set the text of `#current`. */
-  #currentZxid = 0
-  /**
-   * Lets the first read of a new session replace `#current` even with an older state, because a disaster recovery may
-   * have lost writes.
-   */
-  #mayGoBack = false
+  readonly #latest = new LatestState()
   /** The number of times that `#current` was replaced. */
   #changeCount = 0
   #following: Following | undefined
@@ -125,7 +120,7 @@ export class Value<T> implements AsyncDisposable {
     await this.#sessions.during(this.#name, call, (signal) =>
       inSession(this.#sessions, signal, async (session) => {
         const znode = await session.find(this.#path, { read: 'linearizable', signal })
-        if (this.#large === undefined) this.#onZnode(znode)
+        if (this.#large === undefined) this.#onZnode(znode, session)
         else await this.#large.reader.read(this.#znodeIn(session, signal))
       }),
     )
@@ -202,7 +197,7 @@ export class Value<T> implements AsyncDisposable {
     }
     return {
       writer: this.#writer,
-      reader: new LargeReader((reading) => this.#adopt(reading), this.#onInvalid),
+      reader: new LargeReader((reading, session) => this.#adopt(reading, session), this.#onInvalid),
       chunkBytes: integerOption(chunkBytes ?? defaultChunkBytes, 'chunkBytes', chunkBytesBounds),
     }
   }
@@ -230,7 +225,7 @@ export class Value<T> implements AsyncDisposable {
     }
     return async ({ session, signal }) => {
       const { text, znode } = await this.#writer.write(session, change, signal)
-      this.#onZnode(znode)
+      this.#onZnode(znode, session)
       return text
     }
   }
@@ -241,28 +236,22 @@ export class Value<T> implements AsyncDisposable {
       reader === undefined
         ? followValue(this.#owner, this.#sessions, this.#path, this.#onZnode)
         : this.#sessions.eachSession(this.#name, (session, signal) =>
-            reader.follow(this.#znodeIn(session, signal), () => this.#onZnode('synced')),
+            reader.follow(this.#znodeIn(session, signal)),
           )
   }
 
-  /**
-   * Receives each state of the znode, or `synced` when a new session has caught up. It is a field, because
-   * `followValue` holds its listeners weakly.
-   */
-  readonly #onZnode = (znode: ReadResult | undefined | 'synced'): void => {
-    if (znode === 'synced') return void (this.#mayGoBack = true)
+  /** Receives each state of the znode. It is a field, because `followValue` holds its listeners weakly. */
+  readonly #onZnode = (znode: ReadResult | undefined, session: Session): void => {
     const stored = new TextDecoder().decode(znode?.data)
-    this.#adopt(znode && { stat: znode.stat, stored, content: plainContentOf(stored) })
+    this.#adopt(znode && { stat: znode.stat, stored, content: plainContentOf(stored) }, session)
   }
 
   /** Adopts a state that was read, unless a newer one is known. */
-  #adopt(reading: Reading | undefined): void {
+  #adopt(reading: Reading | undefined, session: Session): void {
     let value = this.#initial
-    if (this.#mayGoBack && reading?.stat.mzxid !== this.#currentZxid) this.#currentZxid = 0
-    this.#mayGoBack = false
+    const isNew = this.#latest.advance(reading?.stat, session)
     if (reading !== undefined) {
-      if (reading.stat.mzxid <= this.#currentZxid) return
-      this.#currentZxid = reading.stat.mzxid
+      if (!isNew) return
       try {
         value = this.#parse(reading.content)
       } catch (error) {

@@ -6,11 +6,12 @@
  * child znode with the chunks. Deleting unused uploads is called *sweeping*.
  */
 import { TextDecoder } from 'node:util'
-import { CoordinationError, type ReadResult, type Stat } from '@conclave/core'
+import { CoordinationError, type ReadResult, type Session, type Stat } from '@conclave/core'
 import { link, orAborted } from '../../support/abort-signals.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import { ZnodeView } from '../../support/ownership/znode-view.ts'
+import { LatestState } from '../latest-state.ts'
 import { download, type Download, type ValueZnode } from './chunks.ts'
 import { isManifest, unset } from './manifest.ts'
 import { sweep, unusedUploads } from './sweep.ts'
@@ -49,15 +50,12 @@ export async function contentOf(value: ValueZnode, stored: string): Promise<Cont
 }
 
 export class LargeReader {
-  readonly #onReading: (reading: Reading | undefined) => void
+  readonly #onReading: (reading: Reading | undefined, session: Session) => void
   readonly #onBehind: (error: CoordinationError) => void
   #overtakenCount = 0
-  /**
-   * Lets the first read of a new session replace `#last` even with an older state, because a disaster recovery may have
-   * lost writes.
-   */
-  #mayGoBack = false
-  #last: Pick<Reading, 'stat' | 'stored'> | undefined
+  readonly #latest = new LatestState()
+  /** The text of the znode in the latest state; `undefined` if it does not exist. */
+  #last: Pick<Reading, 'stored'> | undefined
   /** Serializes reads, so that no text is downloaded twice. */
   #readQueue: Promise<unknown> = Promise.resolve()
   /** The value that this process is writing, which it need not download. */
@@ -65,7 +63,7 @@ export class LargeReader {
 
   /** `onReading` gets each new state, and `undefined` when the znode was deleted. */
   constructor(
-    onReading: (reading: Reading | undefined) => void,
+    onReading: (reading: Reading | undefined, session: Session) => void,
     onBehind: (error: CoordinationError) => void,
   ) {
     this.#onReading = onReading
@@ -81,19 +79,18 @@ export class LargeReader {
   }
 
   /** Adopts a state, unless a newer one is known. */
-  take(reading: Reading): void {
+  take(reading: Reading, session: Session): void {
     const { stat, stored } = reading
-    if (this.#isKnown(stat, stored)) return
-    this.#last = { stat, stored }
-    this.#onReading(reading)
+    if (this.#isKnown(stat, stored, session)) return
+    this.#latest.advance(stat, session)
+    this.#last = { stored }
+    this.#onReading(reading, session)
   }
 
   /** Reads after each change, until the signal aborts. Rejects if the session ends or a read fails. */
-  async follow(value: ValueZnode, onSynced: () => void): Promise<void> {
+  async follow(value: ValueZnode): Promise<void> {
     // A new session can be on a server that lags, and does not have the znode yet.
     await value.session.sync({ signal: value.signal })
-    this.#mayGoBack = true
-    onSynced()
     const view = new ZnodeView(value.session, value.path, 'children')
     const wakeup = new Wakeup(value.clock)
     const ending = link(value.signal)
@@ -138,7 +135,8 @@ export class LargeReader {
         if (await this.#load(value, znode)) return
       } else if (last === this.#last) {
         this.#last = undefined
-        if (last !== undefined) this.#onReading(undefined)
+        this.#latest.advance(undefined, value.session)
+        if (last !== undefined) this.#onReading(undefined, value.session)
         return
       }
     }
@@ -147,10 +145,10 @@ export class LargeReader {
   /** Returns false if the value was replaced before its chunks were read. */
   async #load(value: ValueZnode, { data, stat }: ReadResult): Promise<boolean> {
     const stored = new TextDecoder().decode(data)
-    if (this.#isKnown(stat, stored)) return true
+    if (this.#isKnown(stat, stored, value.session)) return true
     const { own } = this
     const content = own?.stored === stored ? { text: own.text } : await contentOf(value, stored)
-    if (content !== undefined) this.take({ stat, stored, content })
+    if (content !== undefined) this.take({ stat, stored, content }, value.session)
     this.#overtakenCount = content === undefined ? this.#overtakenCount + 1 : 0
     if (this.#overtakenCount === overtakenLimit) {
       const message = `value ${value.path} is out of date here: it was replaced ${String(overtakenLimit)} times in a row before this process had read it; update it less often, or make it smaller`
@@ -160,15 +158,11 @@ export class LargeReader {
   }
 
   /** Returns true if this state brings nothing new: it is no newer than the last one, or has the same text. */
-  #isKnown(stat: Stat, stored: string): boolean {
-    if (this.#mayGoBack && stat.mzxid < (this.#last?.stat.mzxid ?? 0)) this.#last = undefined
-    this.#mayGoBack = false
-    const last = this.#last
-    if (last === undefined) return false
-    if (stat.mzxid <= last.stat.mzxid) return true
+  #isKnown(stat: Stat, stored: string, session: Session): boolean {
     // A sweep sets the same text again.
-    if (stored === last.stored) this.#last = { stat, stored }
-    return stored === last.stored
+    if (this.#latest.isNew(stat, session) && stored !== this.#last?.stored) return false
+    this.#latest.advance(stat, session)
+    return true
   }
 }
 
