@@ -157,7 +157,14 @@ export {
 export { earliestExpiryAfter, formatBounds, parseBounds } from './batch/expiry-bounds.ts'
 export { FieldWriter } from './batch/fields.ts'
 export { packLists, packNumber, unpackLists, unpackNumber } from './batch/numbers.ts'
-export { costAfter, readGrants, windowOf, withoutLatest, type Grants } from './batch/grants.ts'
+export {
+  costAfter,
+  maxAheadMs,
+  readGrants,
+  windowOf,
+  withoutLatest,
+  type Grants,
+} from './batch/grants.ts'
 export {
   addSize,
   formatSize,

@@ -18,6 +18,8 @@ import type { Time } from './write-set.ts'
 const exactCount = 32
 const slotCount = 64
 const maxTakers = 16
+/** A time that is further ahead than this is no error of an estimate: the leader's clock was set back. */
+export const maxAheadMs = 5_000
 
 export interface Grant {
   /** When the grant was written; `Infinity` if it is not written yet. */
@@ -51,6 +53,19 @@ export function readGrants(entry: Entry | undefined): Grants {
   // A new leader's clock can be behind, so keep the latest grant from being dated before the previous one.
   const lastMs = Math.max(entry.writtenMs ?? Infinity, times.at(-1) ?? 0)
   return { grants: costs.map((cost, at) => ({ atMs: times[at] ?? lastMs, cost })), takers }
+}
+
+/**
+ * Lets the grants that lie in the future count from the next write. They would otherwise block their key for as long as the
+ * clock was set back. Returns `stored` itself if there are none.
+ */
+export function redated(stored: Grants, nowMs: number): Grants {
+  const horizonMs = nowMs + maxAheadMs
+  const lastMs = stored.grants.at(-1)?.atMs ?? Infinity
+  if (lastMs <= horizonMs || lastMs === Infinity) return stored
+  const grants = stored.grants.filter(({ atMs }) => atMs <= horizonMs)
+  grants.push({ atMs: Infinity, cost: costAfter(stored, horizonMs) })
+  return { ...stored, grants }
 }
 
 /** Returns the entry with one more grant. Drops the grants that have left every window. `grants` are those of `entry`. */

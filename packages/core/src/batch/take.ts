@@ -12,7 +12,7 @@
 import { commandKinds, type Command } from './commands.ts'
 import type { Entry } from './entry.ts'
 import type { FieldWriter } from './fields.ts'
-import { blockingMs, costAfter, readGrants, withGrant, type Grants } from './grants.ts'
+import { blockingMs, costAfter, readGrants, redated, withGrant, type Grants } from './grants.ts'
 import type { Addition, Step, Time } from './write-set.ts'
 
 /** The longest fairness delay: a fraction of the window, capped at `maxMs`. */
@@ -75,7 +75,8 @@ export class Take implements Command<TakeResult> {
     const { key, cost, rate } = this.#request
     const { limit, perMs } = rate
     const nowMs = Math.max(time.earliestMs, time.provenMs)
-    const grants = this.#history.grantsOf(entry)
+    const stored = this.#history.grantsOf(entry)
+    const grants = redated(stored, nowMs)
     // Add 1 ms, because the leader's timestamps are rounded down.
     const windowMs = perMs + 1
     const remaining = Math.max(0, limit - costAfter(grants, nowMs - windowMs))
@@ -93,7 +94,11 @@ export class Take implements Command<TakeResult> {
     // If the condition below is false, the quota is free by the local estimate, but the leader's clock has not
     // confirmed it. That does not count as a refusal: the batch fetches the leader's time, and applies the take again.
     if (nowMs < freeMs || wasJustRefused) this.#history.onRefused(key, nowMs)
-    return { entry, result: this.#refused(remaining, resetMs, Math.ceil(turnMs - nowMs)) }
+    const next =
+      grants === stored
+        ? entry
+        : withGrant(entry, grants, { cost: 0, taker: this.#tag }, { perMs, time })
+    return { entry: next, result: this.#refused(remaining, resetMs, Math.ceil(turnMs - nowMs)) }
   }
 
   writeArguments(writer: FieldWriter): void {

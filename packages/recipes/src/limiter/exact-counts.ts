@@ -5,6 +5,7 @@
  */
 import {
   costAfter,
+  maxAheadMs,
   peekUsage,
   type Addition,
   readGrants,
@@ -79,7 +80,11 @@ export class ExactCounts implements Counts {
       const open = unexpired(entry, time)
       const hits = costAfter(readGrants(open), -Infinity) + hit.step
       if (hits <= 0) return { entry: undefined, result: { hits: 0, resetMs: 0 } }
-      const ttlMs = extensionOf(hit, hits, rate) ?? (open ? open.ttlMs : rate.perMs)
+      // Unless it can grow, a window has more than its length to go only if the clock was set back.
+      const latestEndMs = hit.growth === undefined ? nowMs + rate.perMs + maxAheadMs : Infinity
+      const begins =
+        open === undefined || (open.ttlMs === undefined && open.expiresMs > latestEndMs)
+      const ttlMs = extensionOf(hit, hits, rate) ?? (begins ? rate.perMs : open.ttlMs)
       const expiresMs = open && ttlMs === undefined ? open.expiresMs : Infinity
       const next = { payload: windowOf(hits), ttlMs, expiresMs }
       const resetMs = ttlMs ?? Math.max(1, Math.floor(expiresMs - nowMs))
