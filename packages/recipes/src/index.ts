@@ -6,7 +6,7 @@
 export { Barrier, type BarrierOptions } from './barrier/barrier.ts'
 export { Cache, type CacheOptions } from './cache/cache.ts'
 export type { CacheChange } from './cache/pending-changes.ts'
-export { startTimer, systemClock, type Clock } from './support/clock.ts'
+export { localMsOf, startTimer, systemClock, type Clock } from './support/clock.ts'
 export type { Entropy } from './support/entropy.ts'
 export { Election, type ElectionOptions } from './election/election.ts'
 export type { Leader } from './election/leader-changes.ts'

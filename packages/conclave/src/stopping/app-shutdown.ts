@@ -3,7 +3,7 @@
  * finish, and stops its runs, leaders and partitions. It closes only when stop-signals.ts or the application says so.
  */
 import { CoordinationError } from '@conclave/core'
-import { startTimer, type App, type Clock, type DrainStep } from '@conclave/recipes'
+import { localMsOf, startTimer, type App, type Clock, type DrainStep } from '@conclave/recipes'
 import {
   briefStepMs,
   defaultDrainMs,
@@ -50,7 +50,7 @@ export class AppShutdown {
 
   constructor(app: App, servers: HttpServers, settings: ShutdownSettings, signal: NodeJS.Signals) {
     const { clock, drain, timeoutMs } = settings
-    const [closer, startMs] = [app.closer(), clock.now()]
+    const [closer, startMs] = [app.closer(), localMsOf(clock)]
     this.#app = app
     this.#servers = servers
     this.#settings = settings
@@ -65,7 +65,9 @@ export class AppShutdown {
     const plan = this.#planFrom(startMs)
     this.#worked = this.#announced.then(() => closer.earlierWorkEnded())
     this.#drained = this.#announced.then(() => drain && this.#call(drain, startMs))
-    const requests = this.#announced.then(() => servers.requestsEnded(plan.drain - clock.now()))
+    const requests = this.#announced.then(() =>
+      servers.requestsEnded(plan.drain - localMsOf(clock)),
+    )
     this.#finished = Promise.all([this.#worked, requests])
     this.retired = this.#finished.then(() => closer.retire()).finally(holdProcess())
     servers.beginDrain(this.retired)
@@ -90,7 +92,7 @@ export class AppShutdown {
     try {
       await this.#app.close()
     } finally {
-      const untilMs = Math.max(this.#planFrom(startMs).drain, clock.now() + briefStepMs)
+      const untilMs = Math.max(this.#planFrom(startMs).drain, localMsOf(clock) + briefStepMs)
       if (!this.#isOverdue) await this.#endsBy(this.#rest, untilMs)
     }
   }
@@ -98,13 +100,13 @@ export class AppShutdown {
   /** The deadline of the close counts from its first call, because a listener may work for minutes before that. */
   #beginClose(): DrainStep {
     if (this.#closeStep !== undefined) return this.#closeStep
-    const startMs = this.#settings.clock.now()
+    const startMs = localMsOf(this.#settings.clock)
     const over = this.#drained.then(() => this.#awaitRequests(startMs))
     return (this.#closeStep = { startMs, drainMs: this.#drainMs, over })
   }
 
   async #awaitRequests(startMs: number): Promise<void> {
-    const leftMs = this.#planFrom(startMs).drain - this.#settings.clock.now()
+    const leftMs = this.#planFrom(startMs).drain - localMsOf(this.#settings.clock)
     if (!(await this.#servers.requestsEnded(leftMs))) this.#reportOverdue(startMs)
   }
 
@@ -115,14 +117,19 @@ export class AppShutdown {
     this.#rest = Promise.resolve().then(fn).then(serversClosed).catch(report)
     const ended = Promise.race([this.#rest, this.#hostClosing])
     await Promise.race([ended, this.#worked])
-    const extendedMs = Math.min(this.#settings.clock.now() + this.#drainMs, callbacks - briefStepMs)
+    const extendedMs = Math.min(
+      localMsOf(this.#settings.clock) + this.#drainMs,
+      callbacks - briefStepMs,
+    )
     if (!(await this.#endsBy(ended, Math.max(drain, extendedMs)))) this.#reportOverdue(startMs)
   }
 
   #endsBy(step: Promise<void> | undefined, untilMs: number): Promise<boolean> {
     const { clock } = this.#settings
     return new Promise((resolve) => {
-      const cancel = startTimer(clock, Math.max(1, untilMs - clock.now()), () => resolve(false))
+      const cancel = startTimer(clock, Math.max(1, untilMs - localMsOf(clock)), () =>
+        resolve(false),
+      )
       void Promise.resolve(step)
         .finally(cancel)
         .then(() => resolve(true))

@@ -14,6 +14,7 @@ import {
   retireMs,
 } from '@conclave/runtime'
 import { after } from '../support/abort-signals.ts'
+import { localMsOf } from '../support/clock.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import {
   cannotFinish,
@@ -119,7 +120,7 @@ export class Closer {
     return app.grace.earlierEnded(() => {
       const limits = this.#limitsOf({ graceMs: this.#closeGraceMs })
       const { grace } = planShutdown(limits, { startMs: app.grace.begin(), peer: this.#owned })
-      return app.isClosing || app.clock.now() >= grace || cannotFinish(app)
+      return app.isClosing || localMsOf(app.clock) >= grace || cannotFinish(app)
     })
   }
 

@@ -5,7 +5,7 @@ import type { Election } from '../election/election.ts'
 import { HeldLeadership, type Leadership } from '../election/leadership.ts'
 import { link, whenAborted, type LinkedSignal } from '../support/abort-signals.ts'
 import { Binding } from '../support/calls/binding.ts'
-import { startTimer, type Clock } from '../support/clock.ts'
+import { localMsOf, startTimer, type Clock } from '../support/clock.ts'
 import { attempt } from '../support/ownership/attempt.ts'
 import type { Supervisor } from '../support/ownership/supervisor.ts'
 import { listenersOf } from '../support/signal-listeners.ts'
@@ -44,10 +44,10 @@ export class Candidate {
       const binding = (this.#binding ??= new Binding(name, { session, signal }))
       binding.renew({ session, signal })
       const invocation = { name, kind: 'lasting', session, signal, stopping, binding } as const
-      const beganMs = clock.now()
+      const beganMs = localMsOf(clock)
       const ending = await attempt(supervisor, invocation, () => fn(leadership))
       let isAborted = ending.abort !== undefined
-      const tookMs = clock.now() - beganMs
+      const tookMs = localMsOf(clock) - beganMs
       const hasReturned = ending.state === 'done' && !isAborted
       if (hasReturned && tookMs < earlyReturnMs) await whenAborted(signal, stopping)
       else if (hasReturned && tookMs < slowStartMs && isListenedTo(signal))

@@ -6,7 +6,7 @@ import type { Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { deduplicationKey, warn } from '@conclave/runtime'
 import { safely } from '../support/application-callbacks.ts'
-import { systemClock, type Clock } from '../support/clock.ts'
+import { localMsOf, systemClock, type Clock } from '../support/clock.ts'
 import type { OpeningOptions } from './session-source.ts'
 
 type Opener = (options: OpeningOptions) => Promise<Session>
@@ -26,7 +26,7 @@ export function reportingOpener(
   const reported = new Set<string>()
   let failingSinceMs: number | undefined
   return async (options) => {
-    const fromMs = clock.now()
+    const fromMs = localMsOf(clock)
     try {
       const session = await open(onWait === undefined ? options : { ...options, onWait })
       failingSinceMs = undefined
@@ -36,7 +36,7 @@ export function reportingOpener(
       // Do not report the first rejection, which the caller of `join` may receive.
       const isRepeated = failingSinceMs !== undefined && options.signal?.aborted !== true
       failingSinceMs ??= fromMs
-      const waitedMs = clock.now() - failingSinceMs
+      const waitedMs = localMsOf(clock) - failingSinceMs
       const key = deduplicationKey(messageOf(error))
       const isNew = !reported.has(key) && reported.size < maxReasons
       if (isRepeated && waitedMs >= reportAfterMs && isNew) {

@@ -5,6 +5,7 @@ import { orAborted } from '../support/abort-signals.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { noQuorum } from '../support/calls/wait-timeout.ts'
+import { localMsOf } from '../support/clock.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 
 /** Options of `close`. */
@@ -29,7 +30,7 @@ export interface OwnedPeer extends NonNullable<ShutdownFacts['peer']> {
 
 /** The first step of a shutdown on a signal, in which the application finishes its requests. */
 export interface DrainStep {
-  /** When the close has begun. All deadlines count from then. */
+  /** The local time at which the close has begun. All deadlines count from then. */
   readonly startMs: number
   readonly drainMs: number
   /** Resolves when the step has ended, for whatever reason. */
@@ -47,9 +48,12 @@ export async function shutDown(
   drain: DrainStep | undefined,
 ): Promise<void> {
   const [{ clock }, { signal, graceMs = 0 }] = [app, options]
-  const until = (ms: number) => ({ signal, timeoutMs: Math.max(1, Math.round(ms - clock.now())) })
+  const until = (ms: number) => ({
+    signal,
+    timeoutMs: Math.max(1, Math.round(ms - localMsOf(clock))),
+  })
   let facts: ShutdownFacts = {
-    startMs: drain?.startMs ?? clock.now(),
+    startMs: drain?.startMs ?? localMsOf(clock),
     drainMs: drain?.drainMs,
     peer,
   }
@@ -67,9 +71,9 @@ export async function shutDown(
   }
 
   // 3. All signals abort. Callbacks end and release what they own, accepted writes are flushed, and the session closes.
-  facts = { ...facts, abortMs: clock.now() }
+  facts = { ...facts, abortMs: localMsOf(clock) }
   const { grace, flush, handles, callbacks } = planShutdown(options, facts)
-  const closed = app.abort(flush - grace, Math.max(1, handles - grace))
+  const closed = app.abort(flush - grace, Math.max(1, Math.round(handles - grace)))
   const ended = awaitWork(app, closed, until(callbacks))
   if (peer === undefined) return ended
   await ended.catch(() => undefined)
@@ -77,14 +81,15 @@ export async function shutDown(
 
   // 4. Close the peer, which hands its vote over to another peer. Do so even if a callback still runs: a replica that
   // is killed while it is a voter can cost the quorum.
-  facts = { ...facts, leaveMs: clock.now(), sessionTimeoutMs: app.currentSession?.timeoutMs }
+  facts = { ...facts, leaveMs: localMsOf(clock), sessionTimeoutMs: app.currentSession?.timeoutMs }
   const last = planShutdown(options, facts)
   await peer.close(until(last.peer))
 
   // 5. Let a running callback finish while the session's lease still protects its locks.
   if (!hasRunningCallbacks || !(await resolves(app, app.callbacksEnded(), until(last.lease))))
     return ended
-  if (await resolves(app, closed, until(Math.min(clock.now() + briefStepMs, last.peer)))) return
+  if (await resolves(app, closed, until(Math.min(localMsOf(clock) + briefStepMs, last.peer))))
+    return
   app.leaveUnanswered(listOf(app.pending), 'a function has ended only after the peer had to close')
 }
 
@@ -96,7 +101,7 @@ export function cannotFinish(app: ReconnectingSession): boolean {
 
 /** Gives the runs of jobs the grace period, and aborts those that outlast it. Everything else continues. */
 export async function finishRuns(app: ReconnectingSession, graceMs: number): Promise<void> {
-  const timeoutMs = Math.max(1, Math.round(app.grace.begin() + graceMs - app.clock.now()))
+  const timeoutMs = Math.max(1, Math.round(app.grace.begin() + graceMs - localMsOf(app.clock)))
   if (await resolves(app, Promise.allSettled(app.grace.runs.keys()), { timeoutMs })) return
   await resolves(app, app.stopRuns(), { timeoutMs: briefStepMs })
 }

@@ -8,7 +8,7 @@ import type { JobFigures } from '../jobs/runs/reports.ts'
 import { link, type Abortable } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { isTraceable } from '../support/calls/call-stack.ts'
-import type { Clock } from '../support/clock.ts'
+import { localMsOf, type Clock } from '../support/clock.ts'
 import type { CloseInterruptions } from '../support/calls/close-interruptions.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
@@ -212,10 +212,10 @@ export class RepeatedWork {
       for (;;) {
         this.#state = 'waiting'
         const session = await this.#dependencies.session(stopping)
-        const beganMs = clock.now()
+        const beganMs = localMsOf(clock)
         const result = await this.#runIn(session, work)
         if (result === 'done' && !isEndless) return
-        if (clock.now() - beganMs >= failureBackoff.upToMs) backoff.reset()
+        if (localMsOf(clock) - beganMs >= failureBackoff.upToMs) backoff.reset()
         if (result === 'done') this.#state = 'waiting'
         if (result !== 'interrupted') await backoff.wait(stopping)
       }

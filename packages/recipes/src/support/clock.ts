@@ -19,6 +19,11 @@ export interface Clock {
   readonly monotonic?: (() => number) | undefined
 }
 
+/** Returns the time of this process, for durations only. Unlike `now()`, it does not jump when somebody sets the clock. */
+export function localMsOf(clock: Clock): number {
+  return clock.monotonic?.() ?? clock.now()
+}
+
 /** Appends the clock's `timeoutNote` to a message. */
 export function withNote({ timeoutNote }: Clock, message: string): string {
   return timeoutNote === undefined ? message : `${message}. ${timeoutNote}`

@@ -2,7 +2,7 @@
  * An app's last sample of the leader's clock, from its joining or from a write to any table. A table without a fresh sample of its own
  * falls back on it, so that a read of a key with an expiry needs no write.
  */
-import type { Clock } from '../support/clock.ts'
+import { localMsOf, type Clock } from '../support/clock.ts'
 
 /** The bounds of the leader's time minus the local monotonic time, as of `sampledMs`. */
 export interface ClockSample {
@@ -24,7 +24,7 @@ export class LastSample {
 
   /** The time of this process, for durations only. */
   get localMs(): number {
-    return this.#clock.monotonic?.() ?? this.#clock.now()
+    return localMsOf(this.#clock)
   }
 
   get(): ClockSample | undefined {

@@ -5,7 +5,7 @@
  */
 import type { Session } from '@conclave/core'
 import type { Entry } from '@conclave/core/internal'
-import { startTimer, type Clock } from '../support/clock.ts'
+import { localMsOf, startTimer, type Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { ensureZnode, retry } from '../support/writes/retry.ts'
@@ -47,8 +47,7 @@ export class LeaderClock {
 
   /** The time of this process, for durations only. */
   get localMs(): number {
-    const { clock } = this.#context
-    return clock.monotonic?.() ?? clock.now()
+    return localMsOf(this.#context.clock)
   }
 
   /** A lower bound of the leader's current time. */

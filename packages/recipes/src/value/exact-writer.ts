@@ -22,7 +22,7 @@ import {
   parseWriters,
 } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
-import type { Clock } from '../support/clock.ts'
+import { localMsOf, type Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf, isEnding, isOutcomeUnknown } from '../support/error-codes.ts'
 import { Backoff } from '../support/backoff.ts'
@@ -157,10 +157,10 @@ export class ExactWriter {
           await turn.wait(signal)
           stored = await this.#read(session, { signal })
         }
-        const beganMs = this.#clock.now()
+        const beganMs = localMsOf(this.#clock)
         const written = await this.#attempt(session, change, stored, turn, signal)
         if (written !== undefined) return written
-        if (!turn.onLost(this.#clock.now() - beganMs)) await backoff.wait(signal)
+        if (!turn.onLost(localMsOf(this.#clock) - beganMs)) await backoff.wait(signal)
       }
     } catch (error) {
       if (signal.aborted) throw this.#failed('was cancelled', signal.reason, change)

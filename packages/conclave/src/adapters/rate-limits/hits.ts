@@ -8,7 +8,7 @@
  * If the limit is unknown, or refusals must count, the window is fixed instead, as in the Redis stores.
  */
 import { createHash } from 'node:crypto'
-import { systemClock, type App, type Limiter } from '@conclave/recipes'
+import { localMsOf, systemClock, type App, type Limiter } from '@conclave/recipes'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { requireApp } from '../../options/require-app.ts'
 import { StoreLimiters } from './store-limiters.ts'
@@ -135,7 +135,7 @@ export class Hits {
   #addRefusal(key: string, retryAfterMs: number): number {
     const count = this.#refusedCount(key) + 1
     const lastMs = this.#refused.get(key)?.untilMs ?? 0
-    const untilMs = Math.max(lastMs, systemClock.now() + retryAfterMs + spareMs)
+    const untilMs = Math.max(lastMs, localMsOf(systemClock) + retryAfterMs + spareMs)
     this.#refused.delete(key)
     if (this.#refused.size >= maxRefusedKeys) this.#forgetOldest()
     this.#refused.set(key, { count, untilMs })
@@ -144,7 +144,7 @@ export class Hits {
 
   #refusedCount(key: string): number {
     const refused = this.#refused.get(key)
-    return refused !== undefined && refused.untilMs > systemClock.now() ? refused.count : 0
+    return refused !== undefined && refused.untilMs > localMsOf(systemClock) ? refused.count : 0
   }
 
   #forgetOldest(): void {

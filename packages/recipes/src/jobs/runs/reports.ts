@@ -1,7 +1,7 @@
 /** Run statistics and throttled error reports, for the monitors of jobs and stored schedules. */
 import { CoordinationError } from '@conclave/core'
 import { asMinor, asNotice } from '../../support/application-callbacks.ts'
-import type { Clock } from '../../support/clock.ts'
+import { localMsOf, type Clock } from '../../support/clock.ts'
 import { isLost, type StoredRun } from './run-record.ts'
 
 /** A run is overdue if it has not started this long after it was due. Also the interval for throttling reports. */
@@ -113,7 +113,7 @@ export class ThrottledReports<Kind> {
 
   /** Emits the suppressed reports whose minute is over. With `isLast`, emits all. */
   flush(isLast = false): void {
-    const beforeMs = isLast ? Infinity : this.#clock.now() - overdueMs
+    const beforeMs = isLast ? Infinity : localMsOf(this.#clock) - overdueMs
     for (const [kind, { reportedMs, error, count }] of [...this.#reports]) {
       if (reportedMs > beforeMs) continue
       this.#reports.delete(kind)
@@ -122,7 +122,7 @@ export class ThrottledReports<Kind> {
   }
 
   #report(kind: Kind | Skip, error: CoordinationError, count: number): void {
-    this.#reports.set(kind, { reportedMs: this.#clock.now(), error, count: 0 })
+    this.#reports.set(kind, { reportedMs: localMsOf(this.#clock), error, count: 0 })
     const message = `${error.message} (the last of ${String(count)} such cases within a minute)`
     const report = count > 1 ? new CoordinationError(error.code, message, { cause: error }) : error
     this.#onError(kind === 'overtaken' ? asMinor(report) : asNotice(report))

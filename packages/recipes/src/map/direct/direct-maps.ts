@@ -7,6 +7,7 @@ import { after, listen } from '../../support/abort-signals.ts'
 import { unbound } from '../../support/calls/binding.ts'
 import { PendingCall } from '../../support/calls/call-timeouts.ts'
 import { Pacer } from '../../support/calls/pacer.ts'
+import { localMsOf } from '../../support/clock.ts'
 import { Fetcher } from './fetcher.ts'
 import { HeldValues } from './held-values.ts'
 import { Holders, type DirectMapsHost, type Wanted } from './holders.ts'
@@ -72,10 +73,10 @@ export class DirectMaps {
     return this.#holders.address + this.#host.entropy.id()
   }
 
-  /** Returns the time at which a call that begins now has used up its `timeoutMs`. */
+  /** Returns the local time at which a call that begins now has used up its `timeoutMs`. */
   deadlineOf(call: Call | undefined): number {
     const timeoutMs = call?.timeoutMs
-    return typeof timeoutMs === 'number' ? this.#host.clock.now() + timeoutMs : Infinity
+    return typeof timeoutMs === 'number' ? localMsOf(this.#host.clock) + timeoutMs : Infinity
   }
 
   /** Returns a value of another process, or `undefined` if none sends it in time. Rejects only if the signal aborts. */
@@ -85,7 +86,7 @@ export class DirectMaps {
     deadlineMs: number,
   ): Promise<Uint8Array | undefined> {
     const call = this.#begin<Uint8Array>(`a read of map ${wanted[0]}`, signal, deadlineMs)
-    this.#fetches.add(new Fetch(wanted, call, this.#host.clock.now()))
+    this.#fetches.add(new Fetch(wanted, call, localMsOf(this.#host.clock)))
     return call.promise
   }
 
@@ -112,7 +113,7 @@ export class DirectMaps {
     else {
       const fetching = unbound(() => this.#fetcher.fetch(wanted))
       const bytes = await this.#wait(call, fetching).catch(() => null)
-      if (bytes === undefined) this.#missedMs = this.#host.clock.now()
+      if (bytes === undefined) this.#missedMs = localMsOf(this.#host.clock)
     }
     this.#fetches.leave()
   }
@@ -126,7 +127,9 @@ export class DirectMaps {
     const { clock } = this.#host
     const call = new PendingCall<T | undefined>(what, undefined, ignore)
     if (deadlineMs < Infinity)
-      after(clock, Math.max(0, deadlineMs - clock.now()), call.over, () => call.resolve(undefined))
+      after(clock, Math.max(0, deadlineMs - localMsOf(clock)), call.over, () =>
+        call.resolve(undefined),
+      )
     if (signal?.aborted === true) call.cancel(signal.reason)
     else if (signal) call.over.onRelease(listen(signal, () => call.cancel(signal.reason)))
     return call

@@ -3,7 +3,7 @@ import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { beginCall } from '@conclave/runtime'
 import { link, listen, orAborted, type Abortable, type LinkedSignal } from '../abort-signals.ts'
-import { startTimeout, withNote, type Clock } from '../clock.ts'
+import { localMsOf, startTimeout, withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { chargeOutages, maxOutageMs, type StorageWitness } from './storage-outage.ts'
 import { stillStarting } from './wait-timeout.ts'
@@ -49,7 +49,7 @@ export class Deadline {
     const limits = link()
     for (const signal of this.#signals) if (signal !== undefined) this.#cancelWith(signal, limits)
     const isLimited = this.#leftMs !== Infinity
-    const beganMs = isLimited ? this.#clock.now() : 0
+    const beganMs = isLimited ? localMsOf(this.#clock) : 0
     if (isLimited)
       limits.onRelease(startTimeout(this.#clock, this.#leftMs, () => this.#timeOut(limits)))
     const budget = { leftMs: this.#outageLeftMs, giveUp: () => this.#timeOut(limits) }
@@ -66,8 +66,8 @@ export class Deadline {
       endCall()
       limits.release()
       this.#outageLeftMs = budget.leftMs
-      // The clock can go back.
-      const waitedMs = isLimited ? Math.max(0, this.#clock.now() - beganMs) : 0
+      // A clock without a monotonic time can go back.
+      const waitedMs = isLimited ? Math.max(0, localMsOf(this.#clock) - beganMs) : 0
       this.#leftMs = Math.max(0, this.#leftMs - waitedMs)
     }
   }
@@ -113,11 +113,11 @@ export class Deadline {
 export function remainingLimits(call: Call | undefined, clock: Clock): () => Call {
   const { signal, timeoutMs } = call ?? {}
   if (timeoutMs === undefined) return () => ({ signal })
-  const endMs = clock.now() + timeoutMs
-  // The clock can go back.
+  const endMs = localMsOf(clock) + timeoutMs
+  // A clock without a monotonic time can go back.
   return () => ({
     signal,
-    timeoutMs: Math.min(timeoutMs, Math.max(1, Math.ceil(endMs - clock.now()))),
+    timeoutMs: Math.min(timeoutMs, Math.max(1, Math.ceil(endMs - localMsOf(clock)))),
   })
 }
 

@@ -1,6 +1,6 @@
 /** The grace period of a shutdown (`graceMs`): calls and job runs in progress may finish, and no new job run starts. */
 import { after, link, orAborted, type LinkedSignal } from '../abort-signals.ts'
-import type { Clock } from '../clock.ts'
+import { localMsOf, type Clock } from '../clock.ts'
 import { Wakeup } from '../wakeup.ts'
 
 /**
@@ -56,7 +56,7 @@ export class Grace {
 
   /** True once the period only waits for the calls that are running, and no further one should begin. */
   get isWindingDown(): boolean {
-    return this.#tailSinceMs !== undefined && this.#clock.now() - this.#tailSinceMs >= tailMs
+    return this.#tailSinceMs !== undefined && localMsOf(this.#clock) - this.#tailSinceMs >= tailMs
   }
 
   /** The runs of jobs in progress, with their names. */
@@ -64,11 +64,11 @@ export class Grace {
     return this.#runs
   }
 
-  /** Stops new job runs already, before `give` waits for the running ones. Returns the time of the first call. */
+  /** Stops new job runs already, before `give` waits for the running ones. Returns the local time of the first call. */
   begin(): number {
     if (this.#sinceMs === undefined)
       after(this.#clock, expiringMs, this.#drained, () => this.expired.abort(undefined))
-    return (this.#sinceMs ??= this.#clock.now())
+    return (this.#sinceMs ??= localMsOf(this.#clock))
   }
 
   /** Runs a call, and counts it as in progress. `run` must span its first write to its last. */
@@ -129,7 +129,7 @@ export class Grace {
 
   /**
    * Starts the grace period, unless it has started. Resolves when no call is running or all are blocked, when
-   * `cannotFinish` returns true, or at `untilMs`.
+   * `cannotFinish` returns true, or at the local time `untilMs`.
    */
   give(untilMs: number, cannotFinish: () => boolean): Promise<void> {
     this.begin()
@@ -161,11 +161,20 @@ export class Grace {
   }
 
   async #wait(untilMs: number, cannotFinish: () => boolean): Promise<void> {
-    while (this.#runningCount > 0 && this.#clock.now() < untilMs && !cannotFinish()) {
-      if (this.#lateCount === this.#runningCount) this.#tailSinceMs ??= this.#clock.now()
-      const changeCount = this.#changeCount
-      await this.#wakeup.wait(Math.min(untilMs, this.#clock.now() + pollMs))
-      if (this.#isBlockedSince(changeCount)) return
+    const clock = this.#clock
+    const period = link()
+    period.onRelease(this.#wakeup.wake)
+    // A timer ends it, because the monotonic time does not follow the fake timers of every test runner.
+    after(clock, Math.max(0, untilMs - localMsOf(clock)), period, () => period.abort(undefined))
+    try {
+      while (this.#runningCount > 0 && !period.aborted && !cannotFinish()) {
+        if (this.#lateCount === this.#runningCount) this.#tailSinceMs ??= localMsOf(clock)
+        const changeCount = this.#changeCount
+        await this.#wakeup.wait(clock.now() + pollMs)
+        if (this.#isBlockedSince(changeCount)) return
+      }
+    } finally {
+      period.release()
     }
   }
 }

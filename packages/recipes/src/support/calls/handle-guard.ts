@@ -11,7 +11,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { EventEmitter } from 'node:events'
 import { TransientSet } from '@conclave/core/internal'
 import type { LinkedSignal } from '../abort-signals.ts'
-import type { Clock } from '../clock.ts'
+import { localMsOf, type Clock } from '../clock.ts'
 import { CallerValue } from './caller.ts'
 
 export const refusalMs = 30_000
@@ -80,7 +80,7 @@ export class HandleGuard<Binding> {
   }
 
   get #nowMs(): number {
-    return this.#clock.monotonic?.() ?? this.#clock.now()
+    return localMsOf(this.#clock)
   }
 
   /** Returns the latest loss that still refuses writes. */

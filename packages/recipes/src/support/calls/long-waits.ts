@@ -6,7 +6,7 @@
 import { CoordinationError } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
 import type { LinkedSignal } from '../abort-signals.ts'
-import type { Clock } from '../clock.ts'
+import { localMsOf, type Clock } from '../clock.ts'
 import { stuckMs, type Problem } from '../problem.ts'
 import { isInOutage, type StorageWitness } from './storage-outage.ts'
 
@@ -80,7 +80,7 @@ export class LongWaits {
     return (hasPassed) => {
       waited.count -= 1
       if (hasPassed) waited.seen = waited.problem = undefined
-      else waited.gaveUpMs = this.#clock.now()
+      else waited.gaveUpMs = localMsOf(this.#clock)
       if (waited.count === 0 && (hasPassed || this.#waited.size > maxNames))
         this.#waited.delete(name)
     }
@@ -98,13 +98,20 @@ export class LongWaits {
    */
   onRefused(name: string, find: TrackedWait['find']): void {
     if (this.#waited.size < maxTriedNames || this.#waited.has(name))
-      this.#track(name, find).refusedMs = this.#clock.now()
+      this.#track(name, find).refusedMs = localMsOf(this.#clock)
   }
 
   #track(name: string, find: TrackedWait['find']): TrackedWait {
     let waited = this.#waited.get(name)
     if (waited === undefined) {
-      waited = { find, count: 0, gaveUpMs: 0, refusedMs: 0, seen: undefined, problem: undefined }
+      waited = {
+        find,
+        count: 0,
+        gaveUpMs: -Infinity,
+        refusedMs: -Infinity,
+        seen: undefined,
+        problem: undefined,
+      }
       this.#waited.set(name, waited)
     }
     if (!this.#isPolling) void this.#pollLoop()
@@ -132,16 +139,16 @@ export class LongWaits {
    * `onError` is told only if a call was actually waiting. Drops a name that nobody has wanted for `stuckMs`.
    */
   async #poll(name: string, waited: TrackedWait): Promise<void> {
-    const lastWaitedMs = waited.count > 0 ? this.#clock.now() : waited.gaveUpMs
+    const lastWaitedMs = waited.count > 0 ? localMsOf(this.#clock) : waited.gaveUpMs
     const lastWantedMs = Math.max(lastWaitedMs, waited.refusedMs)
-    if (this.#clock.now() - lastWantedMs > stuckMs) return void this.#waited.delete(name)
+    if (localMsOf(this.#clock) - lastWantedMs > stuckMs) return void this.#waited.delete(name)
     // In an outage, calls wait for the storage, whoever seems to be the holder.
     const holder = isInOutage(this.#witness) ? undefined : await waited.find()
     const lastBlockedMs = holder?.isHandle === true ? lastWantedMs : lastWaitedMs
     if (holder === undefined || holder.key !== waited.seen?.key) {
-      waited.seen = holder && { key: holder.key, sinceMs: this.#clock.now() }
+      waited.seen = holder && { key: holder.key, sinceMs: localMsOf(this.#clock) }
       waited.problem = undefined
-      if (holder === undefined) waited.refusedMs = 0
+      if (holder === undefined) waited.refusedMs = -Infinity
     } else if (waited.seen.isReported !== true && lastBlockedMs - waited.seen.sinceMs >= stuckMs) {
       const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; look at that process, and limit its function with maxRunMs and abandonAfterMs. If all replicas have crashed, their locks end by themselves within 90 s`
       waited.problem = { type: 'stuck', error: new CoordinationError('TIMEOUT', message) }

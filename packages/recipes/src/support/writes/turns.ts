@@ -135,8 +135,10 @@ export class Turn {
       for (;;) {
         const next = await this.#firstAhead(signal, upTo)
         if (next === undefined) return
-        if (next.czxid !== first.czxid) untilMs = this.#clock.now() + next.timeoutMs
-        else if (this.#clock.now() >= untilMs) await this.#remove(next, signal)
+        const nowMs = this.#clock.now()
+        const isClockSetBack = untilMs > nowMs + next.timeoutMs
+        if (next.czxid !== first.czxid || isClockSetBack) untilMs = nowMs + next.timeoutMs
+        else if (nowMs >= untilMs) await this.#remove(next, signal)
         first = next
         await wakeup.wait(untilMs)
       }
