@@ -3,7 +3,7 @@ import type { QueueJob } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 import { hang, memberOf, serve } from '../members-of.ts'
-import { memberOn, none, numbered } from './helpers.ts'
+import { layout, memberOn, none, numbered } from './helpers.ts'
 
 test('with one attempt and two crashes, a killed job repeats, and one that throws does not', async () => {
   await using group = await ensemble({ peers: 3 })
@@ -100,4 +100,20 @@ test('workers that each live for 15 s free the job of a crashed one, and its sha
     await worker.stop()
   }
   expect(done.toSorted()).toEqual([0, 1])
+})
+
+test('they also free it if the clock was set back after the crash was dated', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const [queue, session] = [app.queue('q'), await app.session()]
+  const path = layout.batch((await queue.add(1)).id.slice(0, -2))
+  const gone = { worker: 'w', sinceMs: group.clock.now() + 3_600_000 }
+  const jobs = [{ at: 0, size: 1, state: 'running', worker: 'w', attempts: 1, gone }]
+  await session.set(path, JSON.stringify({ format: 1, priority: 0, bytes: 1, jobs }))
+  for (let count = 0; count < 2; count += 1) {
+    const worker = queue.work(() => undefined)
+    await group.advance(15_000)
+    await worker.stop()
+  }
+  expect(await queue.counts()).toMatchObject(none)
 })

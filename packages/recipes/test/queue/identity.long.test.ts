@@ -174,17 +174,14 @@ describe('an id', () => {
 
 describe('after an add has rejected although its job was stored', () => {
   /** Adds 7 with the id `a` while there is no quorum. */
-  async function rejectedAdd(
-    group: TestEnsemble,
-    by: 'timeout' | 'signal' = 'timeout',
-  ): Promise<Queue> {
+  async function rejectedAdd(group: TestEnsemble, reason?: Error): Promise<Queue> {
     const queue = (await memberOn(group, group.leader!.id)).app.queue('q')
     const followers = group.peers.filter(({ id }) => id !== group.leader!.id)
     await queue.add(6, { id: 'b' })
     for (const { id } of followers) group.pause(id)
     const aborting = new AbortController()
     const adding = queue.add(7, { id: 'a', timeoutMs: 200, signal: aborting.signal })
-    if (by === 'signal') void group.clock.sleep(100).then(() => aborting.abort())
+    if (reason) void group.clock.sleep(100).then(() => aborting.abort(reason))
     await expect(adding).rejects.toMatchObject({ outcome: 'unknown' })
     for (const { id } of followers) group.resume(id)
     await group.advance(5_000)
@@ -192,12 +189,18 @@ describe('after an add has rejected although its job was stored', () => {
   }
 
   test.each([
-    ['a repeat adds nothing', 'timeout', 7, [6, 7]],
-    ['an add of other data is a new job', 'timeout', 8, [6, 7, 8]],
-    ['an add is a new job if the caller had aborted', 'signal', 7, [6, 7, 7]],
-  ] as const)('and has run, %s, and so is the next add', async (_, by, data, expected) => {
+    ['a repeat adds nothing', undefined, 7, [6, 7]],
+    [
+      'a repeat after AbortSignal.timeout() adds nothing',
+      new DOMException('', 'TimeoutError'),
+      7,
+      [6, 7],
+    ],
+    ['an add of other data is a new job', undefined, 8, [6, 7, 8]],
+    ['an add is a new job if the caller had cancelled', new Error('gone'), 7, [6, 7, 7]],
+  ] as const)('and has run, %s, and so is the next add', async (_, reason, data, expected) => {
     await using group = await ensemble({ peers: 3 })
-    const queue = await rejectedAdd(group, by)
+    const queue = await rejectedAdd(group, reason)
     const sent: unknown[] = []
     queue.work((job) => void sent.push(job.data))
     await group.advance(100)

@@ -20,6 +20,11 @@ export class StartPacer {
     this.#clock = clock
   }
 
+  /** Notes that the event loop has run, so that short starts add up only within one of its turns. */
+  reset(): void {
+    this.#blockedMs = 0
+  }
+
   /** Notes how long the start of a job has held the event loop. */
   onStarted(ms: number): void {
     const blockedMs = (this.#blockedMs += ms)

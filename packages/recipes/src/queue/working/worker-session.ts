@@ -102,7 +102,7 @@ export class WorkerSession {
   crashes(): Crashes {
     if (this.#vanished.size === 0 || this.index === undefined) return noCrashes
     const { clock, usage } = this.#state
-    const { localMs, earliestMs } = clock
+    const { localMs, earliestMs, latestMs } = clock
     const { lingering } = this.#owner
     const crashes = { deadlines: new Map<string, number>(), undated: [] as JobPlace[] }
     this.index.forEachRunning((job, batch) => {
@@ -110,7 +110,8 @@ export class WorkerSession {
       const seenMs = this.#vanished.get(worker)
       if (seenMs === undefined || lingering.hasJobOf(worker)) return
       const goneMs = goneMsOf(job)
-      if (goneMs === undefined) crashes.undated.push({ batch, at })
+      // A date lies in the future if the clock was set back.
+      if (goneMs === undefined || goneMs > latestMs) crashes.undated.push({ batch, at })
       const sinceMs = Math.min(seenMs, localMs - (earliestMs - (goneMs ?? Infinity)))
       crashes.deadlines.set(
         worker,

@@ -367,6 +367,7 @@ export class QueueWorker implements Participant {
 
   #onCommit(commitMs: number): void {
     const { usage, clock } = this.#state
+    this.#dependencies.pacer.reset()
     this.#earlierCommitMs = this.#commitCount === 0 ? commitMs : this.#commitMs
     this.#commitMs = commitMs
     if ((this.#commitCount += 1) % yielding.afterCount !== 0) return

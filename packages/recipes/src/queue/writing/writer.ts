@@ -4,6 +4,7 @@
  */
 import { Buffer } from 'node:buffer'
 import type { ReadResult, Session, Stat, Transaction } from '@conclave/core'
+import { textPropertyOf } from '@conclave/core/internal'
 import { codeOf, isAboutSize, isEnding, isMemoryFull } from '../../support/error-codes.ts'
 import { isTransient } from '../../support/writes/retry.ts'
 import type { BatchWriter, Lane, QueuedWrite } from '../../support/writes/write-queue.ts'
@@ -318,9 +319,9 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
   #onAdded({ item, call }: Call, { placed }: Admitted): void {
     for (const [at, job] of placed.entries())
       this.unanswered.onApplied(item.adds?.[at] as CheckedJob, job, !call.isSettled)
-    // A caller that has aborted does not repeat its add, so the next one with that id is a new job.
+    // A caller that has cancelled does not repeat its add, so the next one with that id is a new job.
     call.promise.catch((error: unknown) => {
-      if (codeOf(error) === 'ABORTED') for (const { id } of placed) this.unanswered.forget(id)
+      if (isCancellation(error)) for (const { id } of placed) this.unanswered.forget(id)
     })
   }
 
@@ -345,6 +346,12 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     for (const { call } of suspects.length > 0 ? suspects : calls) call.fail(error)
     if (suspects.length === 0) for (const worker of this.workers) worker.onRefused(error)
   }
+}
+
+/** Returns true if a signal has aborted the call, other than one of `AbortSignal.timeout()`. */
+function isCancellation(error: unknown): boolean {
+  if (codeOf(error) !== 'ABORTED') return false
+  return textPropertyOf((error as Error).cause, 'name') !== 'TimeoutError'
 }
 
 function nextCallsOf(waiting: readonly Call[]): Call[] {
