@@ -5,9 +5,12 @@
 import type { Session } from 'conclave'
 import type { TestEnsemble } from 'conclave/testing'
 import type { Random } from '@conclave/sim'
+import { jumpClocks, restore, type Disaster, type DisasterStep } from './disasters.ts'
 import type { Fate } from './lost-replies.ts'
 import type { WireSessions } from './wire-sessions.ts'
 
+/** The ids of the members, and of their peers. */
+export const memberIds = [1, 2, 3]
 /** The time between the beginnings of two faults. */
 const pauseMs = { from: 100, upTo: 6_000 }
 /** The duration of a fault: from a moment to longer than a session timeout. */
@@ -15,12 +18,15 @@ const durationsMs = [20, 300, 2_000, 8_000, 15_000]
 
 const classes = ['crash', 'partition', 'pause', 'expiry', 'lost replies'] as const
 type FaultClass = (typeof classes)[number]
+/** Replicas with shared storage answer the other classes with recoveries, which give them new ids. */
+const classesBesideRestore: readonly FaultClass[] = ['expiry', 'lost replies']
 
 export class Faults {
   readonly #ensemble: TestEnsemble
   readonly #wires: WireSessions | undefined
   readonly #random: Random
   readonly #note: (line: string) => void
+  readonly #disaster: Disaster | undefined
   readonly #classes: readonly FaultClass[]
   readonly #lossRate: number
   /** The peers that a crash or a pause affects now. */
@@ -28,19 +34,31 @@ export class Faults {
   readonly #paused = new Set<number>()
   #isPartitioned = false
   #hasEnded = false
+  /** The number of faults that last now, and when the last one ended. */
+  #activeCount = 0
+  #calmSinceMs = 0
 
   constructor(
     ensemble: TestEnsemble,
     wires: WireSessions | undefined,
     random: Random,
     note: (line: string) => void,
+    disaster: Disaster | undefined,
   ) {
     this.#ensemble = ensemble
     this.#wires = wires
     this.#random = random
     this.#note = note
-    this.#classes = classes.filter(() => random.chance(0.5))
+    this.#disaster = disaster
+    this.#classes = classes
+      .filter(() => random.chance(0.5))
+      .filter((one) => disaster !== 'restore' || classesBesideRestore.includes(one))
     this.#lossRate = this.#classes.includes('lost replies') ? random.pick([0.02, 0.1, 0.3]) : 0
+  }
+
+  /** For how long there has been no fault, in ms. */
+  get calmMs(): number {
+    return this.#activeCount > 0 ? 0 : this.#ensemble.nowMs - this.#calmSinceMs
   }
 
   /** Draws what happens to a write. */
@@ -48,6 +66,7 @@ export class Faults {
     const isLost = random.chance(this.#lossRate)
     const isApplied = random.chance(0.7)
     if (!isLost || this.#hasEnded) return 'answered'
+    this.#calmSinceMs = this.#ensemble.nowMs
     return isApplied ? 'reply-lost' : 'request-lost'
   }
 
@@ -56,25 +75,70 @@ export class Faults {
     return this.#wires?.clocksOf(id).process.isPaused ?? this.#paused.has(id)
   }
 
+  /** Implements `Member.block`. */
+  block(id: number): (() => void) | undefined {
+    const resume = this.#wires === undefined ? this.#blockPeer(id) : this.#wires.block(id)
+    if (resume === undefined) return undefined
+    this.#activeCount += 1
+    return () => {
+      resume()
+      this.#onEnded()
+    }
+  }
+
   /** Causes faults for this time, then ends all of them. */
-  async cause(forMs: number, sessions: ReadonlySet<Session>): Promise<void> {
+  async cause(
+    forMs: number,
+    sessions: ReadonlySet<Session>,
+    onDisaster: (step: DisasterStep) => void,
+  ): Promise<void> {
     const { clock } = this.#ensemble
-    const untilMs = clock.now() + forMs
+    const untilMs = this.#nowMs + forMs
     const running: Promise<void>[] = []
     const kinds = this.#classes.filter((one) => one !== 'lost replies')
     this.#note(`faults: ${this.#classes.join(', ')}`)
-    while (clock.now() < untilMs) {
+    if (this.#disaster !== undefined) {
+      const cause = this.#disaster === 'restore' ? restore : jumpClocks
+      const scene = { ensemble: this.#ensemble, random: this.#random, note: this.#note }
+      running.push(this.#track(cause(scene, onDisaster)))
+    }
+    while (this.#nowMs < untilMs) {
       await clock.sleep(this.#random.integer(pauseMs.from, pauseMs.upTo))
       if (kinds.length === 0) continue
       const durationMs = this.#random.pick(durationsMs)
-      const fault = this.#begin(this.#random.pick(kinds), durationMs, sessions)
-      // If the run fails meanwhile, the ensemble closes before anything awaits the fault.
-      fault.catch(() => undefined)
-      running.push(fault)
+      running.push(this.#track(this.#begin(this.#random.pick(kinds), durationMs, sessions)))
     }
     await Promise.all(running)
     this.#hasEnded = true
     this.#note('the faults have ended')
+  }
+
+  get #nowMs(): number {
+    return Math.floor(this.#ensemble.nowMs)
+  }
+
+  #track(fault: Promise<void>): Promise<void> {
+    this.#activeCount += 1
+    // This also handles a rejection: if the run fails meanwhile, the ensemble closes before anything awaits the fault.
+    fault.then(this.#onEnded, this.#onEnded)
+    return fault
+  }
+
+  readonly #onEnded = (): void => {
+    this.#activeCount -= 1
+    this.#calmSinceMs = this.#ensemble.nowMs
+  }
+
+  #blockPeer(id: number): (() => void) | undefined {
+    if (this.#busy.has(id) || this.#disaster === 'restore') return undefined
+    this.#busy.add(id)
+    this.#paused.add(id)
+    this.#ensemble.pause(id)
+    return () => {
+      this.#ensemble.resume(id)
+      this.#busy.delete(id)
+      this.#paused.delete(id)
+    }
   }
 
   async #begin(
@@ -83,7 +147,7 @@ export class Faults {
     sessions: ReadonlySet<Session>,
   ): Promise<void> {
     const ensemble = this.#ensemble
-    const id = this.#random.pick(ensemble.peers).id
+    const id = this.#random.pick(memberIds)
     if (kind === 'expiry' && this.#wires !== undefined) {
       const part = this.#random.pick(['process', 'network'] as const)
       const clock = this.#wires.clocksOf(id)[part]

@@ -2,6 +2,7 @@
 import type { Random } from '@conclave/sim'
 import type { Session } from 'conclave'
 import type { Clock, Entropy } from 'conclave/recipes'
+import type { Disaster, DisasterStep } from './disasters.ts'
 
 /** One member of the group: a process with its own peer. */
 export interface Member {
@@ -18,6 +19,11 @@ export interface Member {
   /** True while a fault blocks the event loop of its sessions. The workload itself continues. */
   readonly isBlocked: () => boolean
   /**
+   * Blocks the event loop of its sessions, until the returned function is called. Returns `undefined` if a fault is in the
+   * way. blocking-clock.ts does the same to the workload's timers.
+   */
+  readonly block: () => (() => void) | undefined
+  /**
    * Opens a session on the member's peer, as soon as that runs. Some of the session's writes reject with
    * `RESULT_LOST`, applied or not.
    */
@@ -26,8 +32,12 @@ export interface Member {
 
 /** A run, as its workload sees it. */
 export interface Run {
-  /** The true time. */
+  /** The clock of the peers. It has the true time, unless a disaster makes it jump. */
   readonly clock: Clock
+  /** The true time since the run began, with fractions of a millisecond. */
+  readonly elapsedMs: () => number
+  /** For how long there has been no fault, in ms. */
+  readonly calmMs: () => number
   /** Adds a line to the trace, which is printed if the run fails. */
   note(line: string): void
   /** Fails the run unless the condition holds. Call it wherever the invariant could break. */
@@ -40,10 +50,16 @@ export interface Workload {
   readonly work: (member: Member) => Promise<void>
   /** Checks the result after all members have returned. The run fails if this rejects. */
   readonly check?: (session: Session) => Promise<void>
+  /** Learns of each step of a disaster, in the instant in which it happens. */
+  readonly onDisaster?: (step: DisasterStep) => void
 }
 
-/** Begins one run: called once for each seed. */
-export type Recipe = (run: Run) => Workload
+export interface Recipe {
+  /** Begins one run: called once for each seed. */
+  (run: Run): Workload
+  /** The disasters that its invariant allows for. Default: none. */
+  readonly disasters?: readonly Disaster[]
+}
 
 /**
  * Runs `act` in a session of the member, and again in a new session after each failure, until `act`

@@ -6,9 +6,10 @@ import { Random } from '@conclave/sim'
 import type { Session } from 'conclave'
 import type { Clock, Entropy } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { Faults } from './faults.ts'
+import { drawDisaster } from './disasters.ts'
+import { Faults, memberIds } from './faults.ts'
 import { losingReplies } from './lost-replies.ts'
-import type { Member, Recipe } from './recipe.ts'
+import type { Member, Recipe, Workload } from './recipe.ts'
 import { wireKinds, WireSessions } from './wire-sessions.ts'
 
 /** How the members reach the ensemble. */
@@ -37,23 +38,29 @@ export async function runSeed(
   seed: number,
   kind: SessionKind = 'embedded',
 ): Promise<Outcome> {
-  await using group = await ensemble({ seed, peers: 3 })
+  const disaster = drawDisaster(recipe.disasters ?? [], new Random(seed, 'faults', 1))
+  const bucket = disaster === 'restore'
+  await using group = await ensemble({ seed, peers: memberIds.length, bucket })
   const trace: string[] = []
   const note = (line: string): void => {
     trace.push(`${(group.nowMs / 1_000).toFixed(6)} ${line}`)
   }
+  const wires = kind === 'embedded' ? undefined : new WireSessions(group, kind)
+  const faults = new Faults(group, wires, new Random(seed, 'faults'), note, disaster)
   // The first broken invariant ends the run at once.
   let fail: (error: Error) => void = () => undefined
   const broken = new Promise<never>((_, reject) => (fail = reject))
   const workload = recipe({
     clock: group.clock,
+    elapsedMs: () => group.nowMs,
+    calmMs: () => faults.calmMs,
     note,
     require: (condition, invariant) => {
       if (!condition) fail(new Error(`broken invariant: ${invariant}`))
     },
   })
   try {
-    await Promise.race([broken, runWorkload(group, kind, workload, note)])
+    await Promise.race([broken, runWorkload(group, workload, faults, wires)])
     return { seed, failure: undefined, trace }
   } catch (error) {
     const failure = error instanceof Error ? (error.stack ?? error.message) : String(error)
@@ -64,23 +71,21 @@ export async function runSeed(
 
 async function runWorkload(
   group: TestEnsemble,
-  kind: SessionKind,
-  { work, check }: ReturnType<Recipe>,
-  note: (line: string) => void,
+  { work, check, onDisaster = () => undefined }: Workload,
+  faults: Faults,
+  wires: WireSessions | undefined,
 ): Promise<void> {
-  const wires = kind === 'embedded' ? undefined : new WireSessions(group, kind)
-  const faults = new Faults(group, wires, new Random(group.seed, 'faults'), note)
   const sessions = new Set<Session>()
   const quiet = new AbortController()
   const working = new Set<number>()
-  const works = group.peers.map(async ({ id }) => {
+  const works = memberIds.map(async (id) => {
     working.add(id)
     await work(memberOf(group, id, { faults, wires, sessions, quiet: quiet.signal }))
     working.delete(id)
   })
   const done = Promise.all(works)
   await Promise.race([
-    faults.cause(faultyMs, sessions),
+    faults.cause(faultyMs, sessions, onDisaster),
     // Only for a failure: members that return early must not end the faults.
     done.then(() => new Promise<never>(() => undefined)),
   ])
@@ -112,6 +117,7 @@ function memberOf(
     entropy: entropyOf(new Random(group.seed, 'password', id)),
     quiet,
     isBlocked: () => faults.isBlocked(id),
+    block: () => faults.block(id),
     async connect() {
       for (;;) {
         try {

@@ -65,6 +65,18 @@ export class WireSessions {
     return this.#members.get(member)!
   }
 
+  /** Blocks a member, so that not even what it sends gets out. Returns the function that ends this, unless it is stopped already. */
+  block(member: number): (() => void) | undefined {
+    const { process, network } = this.clocksOf(member)
+    if (process.isPaused || network.isPaused) return undefined
+    process.pause()
+    network.pause()
+    return () => {
+      process.resume()
+      network.resume()
+    }
+  }
+
   /** Opens a session for this member, as soon as a server grants one. */
   connect(
     member: number,
@@ -73,7 +85,7 @@ export class WireSessions {
     const clock = this.clocksOf(member).process
     const servers: Server[] = this.#kind.endsWith('socket')
       ? [{ name: String(member), connect: () => new Socket() }]
-      : this.#group.peers.map(({ id }) => ({ host: 'peer', port: id }))
+      : Array.from(this.#members.keys(), (id) => ({ host: 'peer', port: id }))
     const { maxFrameBytes } = defaultClientLimits
     return new Promise((resolve) => {
       let session: RemoteSession | undefined
@@ -97,6 +109,12 @@ export class WireSessions {
   #dialOf(member: number): Dial {
     return (server, listener) => {
       const id = 'name' in server ? member : server.port
+      if (!this.#group.peers.some((peer) => peer.id === id)) {
+        // The replicas are being replaced.
+        const { process, latencyMs } = this.clocksOf(member)
+        const close = process.after(latencyMs, () => listener.onClosed('closed'))
+        return { write: () => undefined, close }
+      }
       const { started, isRunning } = this.#group.inside(id)
       const address = 'name' in server ? undefined : '127.0.0.1'
       const socket = new MemorySocket(
