@@ -64,4 +64,6 @@ export async function restore(
   onStep('restore')
   await ensemble.replaceAll()
   note('the replicas run again')
+  // The two starts take most of the faults' time, and the members begin nothing after that.
+  await ensemble.clock.sleep(10_000)
 }

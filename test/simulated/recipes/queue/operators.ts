@@ -91,7 +91,7 @@ async function removeWhileReplaced(process: QueueProcess): Promise<void> {
   const { restoreCount } = world.model
   const order = { habit: 'quick', id: newId(process), replace: true, delayMs: dayMs } as const
   const [first] = await add(process, [order])
-  const other = member.random.pick([...world.processes.values()])
+  const other = world.processes.get((member.id % world.processes.size) + 1) ?? process
   const debounce = async (): Promise<void> => {
     for (let count = 0; count < 3; count += 1) await add(process, [order])
   }

@@ -35,12 +35,13 @@ export function dataOf({ serial, habit }: ModelJob): JobData {
   return { serial, habit, step: 0, padding: ' '.repeat(400) }
 }
 
-function addOne(process: QueueProcess): Promise<unknown> {
+/** Adds a job with one of the run's rare habits, if it has any. */
+export function addOne(process: QueueProcess): Promise<unknown> {
   const { world, member } = process
   const rare = world.rules.habits.filter((one) => one !== 'computing')
   if (rare.length === 0) return add(process, [orderOf(process)])
   const habit = member.random.pick(rare)
-  const crashes = habit === 'deadly' ? 2 : member.random.pick([1, 3])
+  const crashes = habit === 'deadly' ? 2 : member.random.pick([1, 3, 3])
   return add(process, [{ habit, retry: { attempts: member.random.pick([1, 3]), crashes } }])
 }
 

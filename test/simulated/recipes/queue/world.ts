@@ -43,8 +43,8 @@ export interface Rules {
   readonly concurrency: number
   /** Of a job without its own `retry`. */
   readonly retry: QueueRetryOptions & { readonly attempts: number }
-  /** The longest life of a process, if they are short-lived. They then stay so after the faults. */
-  readonly maxLifeMs: number | undefined
+  /** How long processes live: up to 12 s, even after the faults; up to 80 s; or until a job kills them. */
+  readonly lifetime: 'short' | 'varied' | 'endless'
   /** The chance that a process which ends is killed, and not closed. */
   readonly killChance: number
   /** The rare habits of this run. */
@@ -70,7 +70,7 @@ export function drawRules(random: Random): Rules {
     workerCount: random.pick([1, 2, 3, 3]),
     concurrency: random.pick([1, 3, 10]),
     retry: { attempts: random.pick([2, 4]), backoffMs: 100, maxBackoffMs: 400 },
-    maxLifeMs: random.pick([undefined, undefined, undefined, 12_000]),
+    lifetime: random.pick(['varied', 'varied', 'endless', 'short'] as const),
     killChance: random.pick([0, 0.4, 0.4]),
     habits: habits.filter(() => random.chance(0.5)),
   }

@@ -10,7 +10,7 @@ import { BlockingClock } from '../blocking-clock.ts'
 import { mayBeMissing, QueueModel } from '../queue/model.ts'
 import { deployDuringJob, jobsIn, operate } from '../queue/operators.ts'
 import { QueueProcess, recoveryMs } from '../queue/process.ts'
-import { dataOf, produce } from '../queue/producers.ts'
+import { addOne, dataOf, dayMs, produce } from '../queue/producers.ts'
 import { drawRules, ignore, type World } from '../queue/world.ts'
 import { eachSession, type Member, type Recipe, type Run, type Workload } from '../recipe.ts'
 
@@ -33,11 +33,13 @@ function begin(run: Run): Workload {
       const shared = (world ??= worldOf(run, member))
       const clock = new BlockingClock(run, member)
       const use = async (): Promise<void> => {
-        while (!quiet.aborted) {
+        for (let isFirst = true; !quiet.aborted;) {
           await clock.sleep(random.integer(1, 3_000))
           const process = shared.processes.get(id)
           if (process === undefined || process.isLeaving) continue
-          await produce(process)
+          // Most habits need much of the run to show their effects.
+          await (isFirst ? addOne : produce)(process)
+          isFirst = false
           if (random.chance(0.25)) await operate(process)
         }
         addingCount -= 1
@@ -92,15 +94,17 @@ async function keepRunning(
   clock: BlockingClock,
   drained: AbortSignal,
 ): Promise<void> {
-  const { maxLifeMs, killChance } = world.rules
+  const { lifetime, killChance } = world.rules
   const { id, random, quiet } = member
   while (!drained.aborted) {
     const process = new QueueProcess(world, member, clock)
     await process.start()
     world.processes.set(id, process)
     const over = AbortSignal.any([process.alive, drained])
-    await clock.sleep(random.integer(2_000, maxLifeMs ?? 80_000), over).catch(ignore)
-    if (maxLifeMs === undefined && quiet.aborted) await clock.sleep(drainMs, over).catch(ignore)
+    const lifeMs = random.integer(2_000, lifetime === 'short' ? 12_000 : 80_000)
+    await clock.sleep(lifeMs, over).catch(ignore)
+    if (lifetime === 'endless' || (lifetime === 'varied' && quiet.aborted))
+      await clock.sleep(dayMs, over).catch(ignore)
     if (process.isDead) await clock.sleep(random.integer(1, 1_000))
     else if (!quiet.aborted && random.chance(killChance)) process.kill()
     else await process.close(random.pick([0, 3_000]))
