@@ -73,6 +73,7 @@ if (LOAD === 'rewriting') {
 /** Stands in for the base class of express-session, which the project does not have. */
 class Store {
   createSession(): void {}
+  regenerate(): void {}
 }
 const sessions = expressSessionStore({ Store }, app, 'sessions') as unknown as {
   set(id: string, session: object): Promise<void>

@@ -30,6 +30,7 @@ const mails = app.queue<Uint8Array>('mails')
 /** Stands in for the base class of express-session, which the project does not have. */
 class Store {
   createSession(): void {}
+  regenerate(): void {}
 }
 const sessions = expressSessionStore({ Store }, app, 'sessions') as unknown as {
   set(id: string, session: object): Promise<void>
