@@ -45,7 +45,7 @@ export async function runSeed(
   const note = (line: string): void => {
     trace.push(`${(group.nowMs / 1_000).toFixed(6)} ${line}`)
   }
-  const wires = kind === 'embedded' ? undefined : new WireSessions(group, kind)
+  const wires = kind === 'embedded' ? undefined : new WireSessions(byPosition(group), kind)
   const faults = new Faults(group, wires, new Random(seed, 'faults'), note, disaster)
   // The first broken invariant ends the run at once.
   let fail: (error: Error) => void = () => undefined
@@ -66,6 +66,17 @@ export async function runSeed(
     const failure = error instanceof Error ? (error.stack ?? error.message) : String(error)
     note(`failed: ${failure.split('\n', 1)[0] ?? ''}`)
     return { seed, failure, trace }
+  }
+}
+
+/** Numbers the peers from 1 without gaps, as the members are. New replicas can have other ids, such as 1, 3 and 4. */
+function byPosition(group: TestEnsemble): ConstructorParameters<typeof WireSessions>[0] {
+  return {
+    seed: group.seed,
+    get peers() {
+      return group.peers.map((_, at) => ({ id: at + 1 }))
+    },
+    inside: (id) => group.inside(group.peers[id - 1]!.id),
   }
 }
 
@@ -94,7 +105,7 @@ async function runWorkload(
     throw new Error(`members ${[...working].join(', ')} did not settle in ${settleMs} ms`)
   })
   await Promise.race([done, late])
-  if (check !== undefined) await check(await group.peer(1).session())
+  if (check !== undefined) await check(await group.peers[0]!.session())
 }
 
 function memberOf(
@@ -122,7 +133,7 @@ function memberOf(
       for (;;) {
         try {
           const session = await (wires?.connect(id) ??
-            group.peer(id).session({ timeoutMs: 20_000 }))
+            group.peers[id - 1]!.session({ timeoutMs: 20_000 }))
           sessions.add(session)
           session.alive.addEventListener('abort', () => sessions.delete(session))
           return losingReplies(session, () => faults.fate(fates))
