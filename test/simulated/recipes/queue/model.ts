@@ -128,6 +128,13 @@ export class QueueModel {
     return () => this.#operations.delete(operation)
   }
 
+  /** Notes a `retry` of a job that has a long delay left. */
+  onHurrying(job: ModelJob): void {
+    job.isHurried = true
+    // A worker that has not noticed a jump may run the job meanwhile. If it fails, the call revives it.
+    if (this.#run.elapsedMs() < this.#jumpedMs + noticeJumpMs) job.mayBeRewound = true
+  }
+
   /** A worker may have lost its session, or has ended without a word. That can count as one crash of any job. */
   onWorkerLost(): void {
     this.#lossesMs.push(this.#run.elapsedMs())

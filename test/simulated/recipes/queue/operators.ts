@@ -20,10 +20,10 @@ export async function deployDuringJob(process: QueueProcess): Promise<void> {
   if (worker?.isLeaving === false) await worker.close(0)
 }
 
-/** Returns the jobs in a state, or all, by their serials. */
+/** Returns the jobs in a state, by their serials. */
 export async function jobsIn(
   queue: QueueProcess['queue'],
-  state: QueueJobState | undefined,
+  state: QueueJobState,
   isWanted: (job: ListedJob) => boolean = () => true,
 ): Promise<Map<number, ListedJob>> {
   const found = new Map<number, ListedJob>()
@@ -32,8 +32,7 @@ export async function jobsIn(
     const page = await queue.list({ state, after, limit: 25, ...call })
     for (const { id } of page.jobs.filter(isWanted)) {
       const job = await queue.get(id, call)
-      if (job !== undefined && job.state === (state ?? job.state) && isWanted(job))
-        found.set(job.data.serial, job)
+      if (job?.state === state && isWanted(job)) found.set(job.data.serial, job)
     }
     after = page.next
   } while (after !== undefined)

@@ -126,8 +126,8 @@ async function drain({ run, model, processes }: World, isAdding: () => boolean):
       if (counts.waiting + counts.delayed + counts.running === 0) return
       run.require(run.elapsedMs() < untilMs, `the queue drains: ${JSON.stringify(counts)}`)
       if (counts.isPaused) await queue.resume(call)
-      for (const [serial, { id }] of await jobsIn(queue, undefined, isFarOff)) {
-        model.jobs[serial]!.isHurried = true
+      for (const [serial, { id }] of await jobsIn(queue, 'delayed', isFarOff)) {
+        model.onHurrying(model.jobs[serial]!)
         await queue.retry(id, call)
       }
     } catch (error) {
