@@ -5,7 +5,7 @@ import { entries } from './entries.ts'
 import { run, type Project } from './project.ts'
 
 /** The first one that is supported, and one that is written in another language and has no `node10`. */
-export const typeScripts = ['oldest-ts@npm:typescript@5.0.4', 'newest-ts@npm:typescript@7.1.2']
+export const typeScripts = ['oldest-ts@npm:typescript@5.6.3', 'newest-ts@npm:typescript@7.1.2']
 
 const modules = [
   { module: 'node16', resolution: 'node16', files: ['first.mts', 'uses.mts', 'uses.cts'] },

@@ -25,7 +25,7 @@ const lacks: readonly (readonly [call: string, flag: string])[] = [
   ["join({}, '/shop')", '--allow-net'],
   ["join('127.0.0.1:1', '/shop')", '--allow-net'],
   [
-    `join({ ensemble: 'postgres://127.0.0.1:1/shop', secret: '${secret}', replica: false }, '/shop')`,
+    `join({ ensemble: 'file://' + process.cwd(), secret: '${secret}', replica: false }, '/shop')`,
     '--allow-net',
   ],
   ["connect('127.0.0.1:1')", '--allow-net'],
