@@ -188,7 +188,8 @@ export class JobIndex {
     const { localMs } = this.#times
     const next = (): Entry | undefined => {
       const [own, foreign] = [this.#own.first, this.#foreign.first]
-      if (foreign === undefined || localMs - foreign.readySinceMs < stealing.afterMs) return own
+      // The same sum as in `startableSinceMs`. A difference rounds otherwise, and the worker would spin until its clock moves.
+      if (foreign === undefined || localMs < foreign.readySinceMs + stealing.afterMs) return own
       if (own === undefined) return foreign
       const lead = own.batch.priority - foreign.batch.priority
       return lead > 0 || (lead === 0 && own.readyMs - foreign.readyMs >= stealing.olderMs)
