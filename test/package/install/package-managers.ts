@@ -17,8 +17,13 @@ export async function checkPackageManagers(tools: Project, tarball: string): Pro
   const pnpm = join(tools.folder, 'node_modules/.bin/pnpm')
   const yarn = join(tools.folder, 'node_modules/.bin/yarn')
   const bun = join(tools.folder, 'node_modules/@oven/bun-linux-x64/bin/bun')
-  // Yarn would refuse a dependency that we have raised on the day of its release.
-  const env = { YARN_NPM_MINIMAL_AGE_GATE: '0', YARN_ENABLE_TELEMETRY: '0' }
+  const env = {
+    // Yarn would refuse a dependency that we have raised on the day of its release.
+    YARN_NPM_MINIMAL_AGE_GATE: '0',
+    YARN_ENABLE_TELEMETRY: '0',
+    // For a registry with a private CA.
+    NODE_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'],
+  }
 
   const installedBy = async (manager: string, files: Readonly<Record<string, string>>) => {
     const project = new Project(`${tools.folder}-${basename(manager)}`)

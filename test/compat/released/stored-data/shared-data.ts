@@ -80,15 +80,15 @@ export const sharedDataSamples = {
     async write({ join, version }) {
       const app = await join()
       const map = app.map('things')
-      for (const [at, key] of keys.entries()) await map.set(key, messages[at])
-      await map.set('bytes', Buffer.from(bytes))
-      await map.set('deleted', 1)
-      await map.delete('deleted')
-      await app.map('codes').set('ada', 7, { ttlMs: dayMs })
-      if (isAtLeast(version, '0.10.0')) await app.map('codes').increment('ada')
+      for (const [at, key] of keys.entries()) await map.set(key, messages[at], patient)
+      await map.set('bytes', Buffer.from(bytes), patient)
+      await map.set('deleted', 1, patient)
+      await map.delete('deleted', patient)
+      await app.map('codes').set('ada', 7, { ttlMs: dayMs, ...patient })
+      if (isAtLeast(version, '0.10.0')) await app.map('codes').increment('ada', 1, patient)
       else await app.map<number>('codes').update('ada', (count = 0) => count + 1)
       const cache = app.map('cache', isAtLeast(version, '0.4.0') ? { evict: true } : {})
-      await Promise.all(Array.from({ length: 300 }, (_, at) => cache.set(`key ${at}`, at)))
+      await Promise.all(Array.from({ length: 300 }, (_, at) => cache.set(`key ${at}`, at, patient)))
     },
     async check({ join }) {
       const app = await join()
@@ -116,8 +116,8 @@ export const sharedDataSamples = {
     since: '0.11.0',
     async write({ join }) {
       const pages = (await join()).map('pages', { direct: true, ttlMs: dayMs })
-      for (const key of [...keys, 'deleted']) await pages.set(key, json)
-      await pages.delete('deleted')
+      for (const key of [...keys, 'deleted']) await pages.set(key, json, patient)
+      await pages.delete('deleted', patient)
     },
     async check({ join }) {
       const [app, other] = [await join(), await join()]
@@ -125,7 +125,10 @@ export const sharedDataSamples = {
       assert.deepEqual((await pages.keys()).toSorted(), keys.toSorted())
       assert.equal(await pages.get('plain'), undefined)
       await pages.set('plain', 'new')
-      assert.equal(await other.map('pages', { direct: true }).get('plain'), 'new')
+      // The other samples can keep this process so busy that a fetch is a miss.
+      const read = (): Promise<unknown> => other.map('pages', { direct: true }).get('plain')
+      await eventually(read)
+      assert.equal(await read(), 'new')
       assert.equal(await pages.delete('ada:1'), true)
       assert.ok((await app.stores()).some(({ kind }) => kind === 'direct-map'))
       const third = await join()
