@@ -6,7 +6,7 @@ import { nodeCommand } from '../../support/processes/service-process.ts'
 import { until } from '../../support/processes/waiting.ts'
 import type { Notice, Request } from './service.ts'
 
-/** service.ts as one file. With tsx, each start would take two seconds longer. */
+/** service.ts as one file. From the sources, each start would take a second longer. */
 const present = await asOneFile('test/system/acceptance/service.ts')
 
 /** The parts of a peer's status that these programs need. */
