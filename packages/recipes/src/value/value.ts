@@ -19,7 +19,7 @@ import { inSession, sessionsOf, untilOver, type Sessions } from '../support/call
 import { isInOutage, outageEnd } from '../support/calls/storage-outage.ts'
 import { ExactWriter, type TextChange } from './exact-writer.ts'
 import { followValue, type Following } from './followers.ts'
-import { LatestState } from './latest-state.ts'
+import { LatestState } from '../support/latest-state.ts'
 import { LargeChange, type LargeParts } from './large-change.ts'
 import type { ValueZnode } from './large/chunks.ts'
 import { LargeReader, type Content, type Reading } from './large/large-reader.ts'

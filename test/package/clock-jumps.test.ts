@@ -2,9 +2,9 @@
 import { join, type App, type Clock } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { VirtualTime } from '../../../conclave/src/testing/virtual-time.ts'
-import { Deadline, remainingLimits } from '../../src/support/calls/deadline.ts'
-import { hang, serve } from '../members-of.ts'
+import { VirtualTime } from '../../packages/conclave/src/testing/virtual-time.ts'
+import { Deadline, remainingLimits } from '../../packages/recipes/src/support/calls/deadline.ts'
+import { hang, serve } from '../../packages/recipes/test/members-of.ts'
 
 const hourMs = 3_600_000
 
