@@ -9,7 +9,7 @@ cpu_of_machine_at_start=$(cpu_of_machine)
 # note_duration SECONDS: the job has ended.
 note_duration() {
   printf '%s %d\n' "$job" "$1" >>"$scratch/seconds"
-  [[ $form == short && $job != setup ]] || return 0
+  $is_release && [[ $job != setup ]] || return 0
   if has_failed; then note_result "${job#*:}"; else note_result "${job#*:}" "$1"; fi
 }
 
