@@ -28,7 +28,7 @@ async function addFailed(queue: Queue, id: string, message: string): Promise<voi
 
 test('queues counts the jobs, and lists a queue in trouble first', async () => {
   const app = await service('/counted')
-  expect((await queues('/counted')).notes).toContain('no queues')
+  await expect.poll(async () => (await queues('/counted')).notes).toContain('no queues')
   await app.queue('a-calm').add(1, { delayMs: 3_600_000 })
   const mails = app.queue('mails')
   await addFailed(mails, 'first', 'no such mailbox')

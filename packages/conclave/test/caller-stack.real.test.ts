@@ -13,7 +13,7 @@ async function theCaller(call: () => Promise<unknown>): Promise<string | undefin
   return 'no error'
 }
 
-const callerFrame = /at (async )?theCaller \(.*caller-stack\.long\.test\.ts:\d+/
+const callerFrame = /at (async )?theCaller \(.*caller-stack\.real\.test\.ts:\d+/
 
 test.each(['worker', 'inline', 'connect'] as const)(
   'the stack of a rejected call shows who has awaited it (%s)',

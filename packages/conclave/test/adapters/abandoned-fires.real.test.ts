@@ -41,7 +41,8 @@ async function started(
   const file = joinPath(await temporaryFolder(), 'task.mjs')
   if (typeof work === 'string') await writeFile(file, `export const task = () => ${work}`)
   const task = cron.createTask('* * * * * *', typeof work === 'string' ? file : work, {
-    name: 'report',
+    // A task whose child has crashed stays in node-cron's registry, where the tests of other files would find it by its name.
+    name: 'abandoned',
     distributed: true,
     noOverlap: true,
     startTimeout: 60_000,
@@ -52,7 +53,7 @@ async function started(
   onTestFinished(() => void Promise.resolve(task.destroy()).catch(ignore))
   await task.start()
   await granted.promise
-  const lock = new Lock(await group.peer(1).session(), '/fires-running/report')
+  const lock = new Lock(await group.peer(1).session(), '/fires-running/abandoned')
   const isFree = async (): Promise<boolean> => {
     const held = await lock.tryAcquire()
     await held?.release()
