@@ -140,8 +140,12 @@ test('an operator deletes a queue that has jobs only with --drop-jobs', async ()
 })
 
 test('a mistake is refused with the right words', async () => {
-  await (await service('/mistaken')).queue('parcels').add(1, { id: 'waits' })
+  const parcels = (await service('/mistaken')).queue('parcels')
+  await addFailed(parcels, 'waits', 'no such address')
+  await parcels.add(1, { id: 'waits' })
+  const { id: failedId } = (await parcels.list({ state: 'failed' })).jobs[0]!
   const refusals = [
+    [['retry', 'parcels', failedId], 1, 'a newer job has the id of the failed job'],
     [['retry', 'parcels', 'waits'], 1, 'there is no failed or delayed job waits'],
     [['remove', 'parcels', 'gone'], 1, 'there is no job gone'],
     [['get', 'parcels', 'gone'], 1, 'there is no job gone'],

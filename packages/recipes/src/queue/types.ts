@@ -199,7 +199,8 @@ export interface QueueControl<Data = unknown, Result = unknown> {
   counts(call?: Call): Promise<QueueCounts>
   /**
    * Gives a failed job all its attempts again, behind the other jobs of its key, or makes a delayed job due now.
-   * Returns false if there is no such job, or it is in another state.
+   * Returns false if there is no such job, if it is in another state, or if a job that is waiting, delayed, running or kept
+   * has taken its id.
    */
   retry(id: string, call?: Call): Promise<boolean>
   /** Deletes a job in any state. If it is running, its signal aborts. Returns false if there is no such job. */

@@ -66,6 +66,58 @@ describe('a job', () => {
     expect(ids).toEqual(['receipt-7', 'receipt-7', 'receipt-7'])
   })
 
+  test('takes its id back at a retry, once no job that is waiting, running or kept has it', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const queue = (await memberOf(group)).app.queue<string>('q')
+    const operator = (await memberOf(group)).app.queue<string>('q')
+    let isDown = true
+    queue.work(({ fatal }) => (isDown ? Promise.reject(fatal('down')) : group.clock.sleep(1_000)))
+    for (const data of ['first', 'second']) {
+      await queue.add(data, { id: 'a' })
+      await group.advance(100)
+    }
+    isDown = false
+    const { id: first } = (await queue.list()).jobs[0]!
+    expect(await operator.retry(first)).toBe(true)
+    expect(await operator.get('a')).toMatchObject({ data: 'first' })
+
+    const { id: second } = (await queue.list({ state: 'failed' })).jobs[0]!
+    expect(await operator.retry(second)).toBe(false)
+    await group.advance(2_000)
+    await queue.add('third', { id: 'a', delayMs: 1_000, keepMs: 1_000 })
+    for (const state of ['delayed', 'running', 'done']) {
+      await group.advance(state === 'delayed' ? 500 : 1_000)
+      expect(await operator.get('a')).toMatchObject({ state })
+      expect(await operator.retry(second)).toBe(false)
+    }
+    await group.advance(1_000)
+    expect(await operator.retry(second)).toBe(true)
+    expect(await queue.add('fourth', { id: 'a' })).toEqual({ id: 'a', isNew: false })
+    await group.advance(2_000)
+    expect(await queue.counts()).toMatchObject(none)
+  })
+
+  test('is not started by the process that still runs it, after a crash has failed it and somebody retries it', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const queue = app.queue('q')
+    const events: string[] = []
+    queue.work(async () => {
+      events.push('start')
+      await group.clock.sleep(120_000)
+      events.push('end')
+    })
+    const { id } = await queue.add(1, { retry: { attempts: 1 } })
+    await group.advance(100)
+    await group.expireSession(await app.session())
+    const other = (await memberOf(group)).app.queue('q').work(() => undefined)
+    await group.advance(30_000)
+    await other.stop()
+    expect(await queue.retry(id)).toBe(true)
+    await group.advance(300_000)
+    expect(events).toEqual(['start', 'end', 'start', 'end'])
+  })
+
   test('is not started again, or freed, by the process that still runs it after a lost session', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)

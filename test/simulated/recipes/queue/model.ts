@@ -201,11 +201,10 @@ export class QueueModel {
     this.#require(job, !running.includes(job), 'does not run twice at a time')
     const isAlone = job.lane === undefined || running.every(({ lane }) => lane !== job.lane)
     this.#require(job, isAlone, `is the only running job of ${job.lane}`)
-    if (job.mayBeRewound === true) return
+    const hasTwin = running.some(({ id }) => id === job.id)
+    this.#require(job, !hasTwin, 'is the only running job with its id')
     const isRunningHere = job.attempts.some((one) => one.worker === worker && !one.ending)
     this.#require(job, !isRunningHere, 'does not start in a process that still runs it')
-    const hasTwin = running.some((one) => one.id === job.id && one.mayBeRewound !== true)
-    this.#require(job, !hasTwin, 'is the only running job with its id')
   }
 
   #checkRepetition(job: ModelJob, { job: next }: Attempt): void {

@@ -70,7 +70,7 @@ async function retryFailed(process: QueueProcess): Promise<void> {
   const job = world.model.jobs[member.random.pick([...failed.keys()].slice(-2))]!
   const { id, replace } = job.options
   if (id !== undefined && replace !== true && member.random.chance(0.7))
-    await add(process, [{ habit: 'quick', id }])
+    await add(process, [{ habit: member.random.pick(['quick', 'slow'] as const), id }])
   const listed = (await jobsIn(queue, 'failed').catch(ignore))?.get(job.serial)
   if (listed === undefined) return
   world.run.note(`member ${member.id} retries job ${job.serial} as ${listed.id}`)

@@ -188,7 +188,14 @@ function changeJob(method: 'retry' | 'remove', result: string, what: string): Ru
       isJson,
     } = invocation
     const queue = await controlOf(invocation, path, 'write')
-    if (!(await queue[method](id, limits))) return refuseMissing(invocation, what)
+    if (!(await queue[method](id, limits))) {
+      if (method === 'remove' || (await queue.get(id, limits))?.state !== 'failed')
+        return refuseMissing(invocation, what)
+      screen.note(
+        `conclave: a newer job has the id of the failed job ${onOneLine(id)}; retry it once that job is gone`,
+      )
+      return exitCodes.refused
+    }
     await screen.write(isJson ? jsonLine({ path, id, result }) : `${result} ${onOneLine(id)}\n`)
     return undefined
   }

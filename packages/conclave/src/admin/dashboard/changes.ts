@@ -85,11 +85,16 @@ async function changeQueue(
   }
   const [id, state] = [JSON.parse(field('id')) as string, field('state')]
   // The page can be seconds old. Meanwhile the job may have started, or a new one may have taken its id.
+  const isAsShown = async (): Promise<boolean> => (await queue.get(id, call))?.state === state
   const isDone =
-    (await queue.get(id, call))?.state === state &&
+    (await isAsShown()) &&
     (await (action === 'retryJob' ? queue.retry(id, call) : queue.remove(id, call)))
   if (isDone) return queueHref(field('znode'), { state })
-  throw new CoordinationError('BAD_ARGUMENT', `This job is no longer ${state}.`)
+  const problem =
+    action === 'retryJob' && (await isAsShown())
+      ? 'A newer job has the id of this one. Retry it once that job is gone.'
+      : `This job is no longer ${state}.`
+  throw new CoordinationError('BAD_ARGUMENT', problem)
 }
 
 /** Returns the error message to show in the form. */

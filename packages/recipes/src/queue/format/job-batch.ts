@@ -39,8 +39,6 @@ export interface RetryRules {
 /** What `add` says about a job. */
 export interface JobTerms {
   readonly id?: string | undefined
-  /** The id that the job had until a new job took it. Its function still gets this one. */
-  readonly formerId?: string | undefined
   readonly key?: string | undefined
   /** Counts from the creation of the batch, so that a producer needs no clock. */
   readonly delayMs?: number | undefined
@@ -59,6 +57,8 @@ export interface Job extends JobTerms {
   /** The offset and the length of its data in that of the batch. */
   readonly at: number
   readonly size: number
+  /** The id that a failed job had until a new job took it. Its hook still gets this one, and a retry takes it back. */
+  readonly formerId?: string | undefined
   /** Missing while it is waiting or delayed. */
   readonly state?: 'running' | 'failed' | 'done' | undefined
   /** The worker of the last claim, until that reports an end. It outlasts a crash, so that a late end still counts. */

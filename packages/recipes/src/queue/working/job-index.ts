@@ -156,6 +156,11 @@ export class JobIndex {
     if (entry?.links !== undefined) this.#setJobs(entry, jobs)
   }
 
+  /** Returns false for a job that this worker must leave to others. */
+  mayRun(batch: string, job: Job): boolean {
+    return this.#owner.mayRun(batch, job)
+  }
+
   /** Asks `mayRun` again for the jobs of a batch. */
   refresh(name: string): void {
     const entry = this.#entries.get(name)

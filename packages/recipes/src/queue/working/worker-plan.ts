@@ -262,7 +262,7 @@ export class WorkerPlan implements Plan {
       this.#claimAll(workerSession, { ...suspect, jobs: suspect.jobs.slice(0, 1) })
     const mayTakeAdded = draft.hasAdds && !index.hasForeignBacklog
     for (const startable of index.startable()) if (!this.#claimAll(workerSession, startable)) return
-    if (mayTakeAdded) this.#claimAdded(workerSession)
+    if (mayTakeAdded) this.#claimAdded(workerSession, index)
   }
 
   /** Returns false once there is no room for more. */
@@ -278,10 +278,12 @@ export class WorkerPlan implements Plan {
   }
 
   /** Claims jobs in the transaction that adds them, which saves a commit. */
-  #claimAdded(workerSession: WorkerSession): void {
+  #claimAdded(workerSession: WorkerSession, index: JobIndex): void {
     const added = [...this.#draft.batches.values()].filter(({ stored }) => stored === undefined)
     for (const { name, jobs, data } of added.sort((a, b) => a.priority - b.priority)) {
-      const free = jobs.filter(({ key, after, delayMs }) => (key ?? after ?? delayMs) === undefined)
+      const free = jobs.filter(
+        (job) => (job.key ?? job.after ?? job.delayMs) === undefined && index.mayRun(name, job),
+      )
       const all = free.length > 0 ? Buffer.concat(data) : undefined
       for (const job of free)
         if (!this.#claim(workerSession, { batch: name, at: job.at }, all && dataIn(all, job)))

@@ -169,8 +169,8 @@ export class WorkerSession {
       })
       loadedZxid = zxid
       this.index = new JobIndex(this.#state.clock, batches, {
-        mayRun: (batch, { at, hook }) =>
-          (hasHook || hook === undefined) && !lingering.has(batch, at),
+        mayRun: (batch, job) =>
+          (hasHook || job.hook === undefined) && !lingering.holdsBack(batch, job),
         onClaimer: this.#onClaimer,
       })
       this.#shareBatches()

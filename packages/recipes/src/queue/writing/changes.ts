@@ -121,8 +121,7 @@ function takeOver(draft: Draft, { place, job, state }: Found, terms: JobTerms): 
   }
   // A call of `run` may not have read the result yet, and must not get that of the next job.
   const isUnread = job.state === 'done' && job.isAwaited === true
-  if (state === 'failed')
-    draft.put(place, { ...job, id: undefined, formerId: job.formerId ?? job.id })
+  if (state === 'failed') draft.put(place, { ...job, id: undefined, formerId: job.id })
   else if (isUnread) draft.put(place, { ...job, id: undefined, keepMs: undefined })
   else draft.put(place, discarded(job, 'replaced'))
   if (state === undefined || state === 'failed' || state === 'done') return terms
@@ -163,7 +162,10 @@ function remove(draft: Draft, { place, job }: JobRecord, fate?: 'removed'): void
   draft.put(replaced.place, discarded(replaced.job, fate ?? replaced.job.fate, inherits))
 }
 
-/** A failed job is added anew with its id. In its old place it would overtake the jobs of its key that have started. */
+/**
+ * A failed job is added anew. In its old place it would overtake the jobs of its key that have started. It takes back the id that
+ * it has lost, and so never runs beside another job with that id.
+ */
 export function retryJob(id: string): Change<boolean> {
   return {
     id,
@@ -178,11 +180,14 @@ export function retryJob(id: string): Change<boolean> {
       const data = found?.state === 'failed' ? dataOf(found.place) : undefined
       if (found === undefined || data === undefined) return false
       const { formerId, key, keepMs, retry } = found.job
+      const holder = formerId === undefined ? undefined : foundAt(draft, draft.holderOf(formerId))
+      if (holder?.job.fate !== undefined || (holder?.state ?? 'failed') !== 'failed') return false
       // Its hook may be running.
       const after = isClaimed(found.job) ? formatPlace(found.place) : undefined
       const priority = draft.batch(found.place.batch)?.priority ?? 0
       draft.put(found.place, discarded(found.job, 'replaced'))
-      draft.add(data, priority, { id, formerId, key, keepMs, retry, after })
+      const terms = { id: formerId ?? id, key, keepMs, retry, after }
+      draft.add(data, priority, holder ? takeOver(draft, holder, terms) : terms)
       return true
     },
   }

@@ -8,8 +8,8 @@ import { dataIn, dataPathOf, readIds, readBatches, type Batches } from '../readi
 export interface Wanted {
   readonly ids: readonly string[]
   readonly batches: readonly string[]
-  /** The ids of the jobs whose data is needed if they have failed. */
-  readonly dataOfIds: readonly string[]
+  /** If these jobs have failed, their data is needed, and the holders of the ids that they have lost. */
+  readonly retriedIds: readonly string[]
 }
 
 export interface Readings {
@@ -35,9 +35,15 @@ export async function read(
   const batches = await readBatches(session, layout, names, wanted.ids.length > 0 ? {} : latest)
   const jobOf = ({ batch, at }: JobPlace) => jobAt(batches.get(batch)?.jobs, at)
 
+  const retried = wanted.retriedIds.flatMap(placeOf)
+  const formerIds = retried.flatMap((place) => jobOf(place)?.formerId ?? [])
+  const holders = await readIds(session, layout, formerIds)
+  for (const [id, place] of holders) places.set(id, place)
+
   const jobs = [...batches.values()].flatMap((batch) => batch?.jobs ?? [])
   const replaced = jobs.flatMap(({ after }) => (after && parsePlace(after)?.batch) ?? [])
-  const unread = replaced.filter((name) => !batches.has(name))
+  const related = [...replaced, ...holders.values().map(({ batch }) => batch)]
+  const unread = related.filter((name) => !batches.has(name))
   for (const [name, batch] of await readBatches(session, layout, unread)) batches.set(name, batch)
 
   const data = new Map<string, Uint8Array>()
@@ -51,6 +57,6 @@ export async function read(
       : (await session.find(layout.attachment(place, 'data')))?.data
     if (found !== undefined) data.set(formatPlace(place), found)
   }
-  await Promise.all(wanted.dataOfIds.flatMap(placeOf).map(readData))
+  await Promise.all(retried.map(readData))
   return { places, batches, data }
 }

@@ -187,13 +187,13 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     const wanted = {
       ids: [] as string[],
       batches: [...this.#conflicted, ...evictable],
-      dataOfIds: [] as string[],
+      retriedIds: [] as string[],
     }
     for (const worker of this.workers) wanted.batches.push(...worker.unknownBatches())
     for (const { item } of calls) {
       if (item.batch !== undefined) wanted.batches.push(item.batch)
       if (item.id !== undefined) wanted.ids.push(item.id)
-      if (item.id !== undefined && item.needsData === true) wanted.dataOfIds.push(item.id)
+      if (item.id !== undefined && item.needsData === true) wanted.retriedIds.push(item.id)
       for (const { terms, replaces } of item.adds ?? [])
         if (terms.id !== undefined && (replaces || this.#readsIds)) wanted.ids.push(terms.id)
     }
