@@ -55,6 +55,8 @@ interface Entry extends InLines<Entry> {
   readySinceMs: number
   /** When the next delayed job is due. */
   delayedMs: number
+  /** The leader's time that these go by. A job that was due then stays due if the clock is set back. */
+  orderedMs: number
 }
 
 /** Jobs of one batch that may start. */
@@ -227,6 +229,7 @@ export class JobIndex {
       readyMs: Infinity,
       readySinceMs: 0,
       delayedMs: Infinity,
+      orderedMs: 0,
     }
     this.#entries.set(batch.name, entry)
     return entry
@@ -274,6 +277,7 @@ export class JobIndex {
     if (entry.readyMs === Infinity) entry.readySinceMs = localMs
     entry.readyMs = readyMs
     entry.delayedMs = delayedMs
+    entry.orderedMs = earliestMs
     this.#heapOf(entry).toggle(entry, readyMs !== Infinity)
     this.#delayed.toggle(entry, delayedMs !== Infinity)
     this.#suspects.toggle(entry, hasSuspect)
@@ -293,8 +297,8 @@ export class JobIndex {
   }
 
   #readyJobs(entry: Entry): Job[] {
-    const [{ createdMs }, { earliestMs }] = [entry.batch, this.#times]
-    return this.#unblockedJobs(entry).filter((job) => !isDelayed(job, createdMs, earliestMs))
+    const { batch, orderedMs } = entry
+    return this.#unblockedJobs(entry).filter((job) => !isDelayed(job, batch.createdMs, orderedMs))
   }
 
   /** Returns the waiting and delayed jobs, and the due hooks, that no other job holds back. */
