@@ -144,6 +144,9 @@ export type {
   QueueLimits,
   QueueRate,
   QueueRetryOptions,
+  QueueStep,
   StoredJob,
+  WaitForOptions,
+  WaitForResult,
   WorkerOptions,
 } from './queue/types.ts'

@@ -32,7 +32,7 @@ export function requireBag(value: unknown, where: string): Bag {
 const ownerKeys = [
   ...['token', 'proof', 'release', 'owner', 'publish', 'partition', 'checkpoint', 'commit'],
   ...['plannedAt', 'attempt', 'isManual', 'key', 'data', 'delete'],
-  ...['id', 'progress', 'update', 'fatal', 'later'],
+  ...['id', 'progress', 'update', 'fatal', 'later', 'step', 'sleep', 'waitFor'],
 ]
 
 /** Returns true for what a recipe passes to its callback, or a copy of that. */

@@ -64,6 +64,7 @@ export class TestEnsemble implements AsyncDisposable {
     this.clock = {
       now: () => time.wallMs,
       sleep: (ms, signal) => time.sleep(ms, signal),
+      neverJumps: true,
       ...(isRealTime ? {} : { timeoutNote }),
     }
     this.#network = new MemoryNetwork((task) => {

@@ -98,8 +98,8 @@ function beginWork(
     drops: writer.drops,
     wakeWriter: () => housekeeping(() => link.wake()),
     update: (claim: Claim, data: Uint8Array) => update(link, claim, data),
-    submit: (change: Change<boolean>) =>
-      housekeeping(() => link.submit(`the worker of ${what}`, change, undefined)),
+    submit: <Result>(change: Change<Result>, call?: Call) =>
+      housekeeping(() => link.submit(`the worker of ${what}`, change, call)),
   }
   const worker = new QueueWorker(dependencies, fn, checkWorkerOptions(options, `work() of ${what}`))
   const task = reconnecting.eachSession(what, (...given) => worker.workIn(...given), {

@@ -1,6 +1,7 @@
 /** Calls the callbacks of one subscriber: one call at a time, in order, and in the async context of its `subscribe`. */
 import { AsyncResource } from 'node:async_hooks'
 import { unbound } from '../support/calls/binding.ts'
+import { isThenable } from '../support/calls/thenable.ts'
 import type { Backlog, Waiting } from './backlog.ts'
 
 export interface Callbacks {
@@ -67,8 +68,7 @@ export class Listener {
     this.#context.runInAsyncScope(() => {
       try {
         const result = callback(...(args as never[]))
-        if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then === 'function')
-          void this.#resumeAfter(result)
+        if (isThenable(result)) void this.#resumeAfter(result)
       } catch (error) {
         this.#onError(error)
       }

@@ -67,6 +67,7 @@ export class QueueState {
   /** The local time before which no option is stored again. */
   #upgradePollMs = -Infinity
   #hasObservedRollout = false
+  #upgrading: { readonly session: Session; readonly result: Promise<boolean> } | undefined
   #session: Session | undefined
   #rootCzxid: number | undefined
 
@@ -133,6 +134,24 @@ export class QueueState {
     if (storable !== given) this.#postponeKeep()
     this.#compareOptions()
     return true
+  }
+
+  /** Raises the queue to the latest format, for a step or a signal. Returns false if that would lock out a process of 0.12.0. */
+  upgrade(session: Session): Promise<boolean> {
+    const upgrade = async (): Promise<boolean> => {
+      await this.#change(session, session.alive, async (stored) =>
+        stored.format < latestFormat && (await this.#observeRollout(session)) !== 'mixed'
+          ? { ...stored, format: latestFormat }
+          : stored,
+      )
+      return this.settings.value.format === latestFormat
+    }
+    // Many jobs can ask at once.
+    if (this.#upgrading?.session !== session) {
+      const result = upgrade().finally(() => (this.#upgrading = undefined))
+      this.#upgrading = { session, result }
+    }
+    return this.#upgrading.result
   }
 
   setPaused(session: Session, isPaused: boolean, signal: AbortSignal): Promise<void> {

@@ -14,6 +14,7 @@ import {
   type Job,
   type RetryRules,
 } from './format/job-batch.ts'
+import { savedCountOf, type QueueStep } from './format/step-log.ts'
 
 /** From this many crashes on, a job is a *suspect*: it waits, and no process runs two suspects at a time. */
 const suspicion = { crashCount: 2, waitMs: 5 * 60_000 }
@@ -29,12 +30,24 @@ export type End =
       readonly keepMs?: number | undefined
     }
   /** Without `retryMs`, the time of the next attempt, the failure is final. */
-  | { readonly type: 'failed'; readonly error: RecordedError; readonly retryMs?: number }
-  /** The worker has lost the job while its function ran. That counts as a crash. */
-  | { readonly type: 'interrupted'; readonly error: RecordedError }
+  | {
+      readonly type: 'failed'
+      readonly error: RecordedError
+      readonly retryMs?: number
+      readonly step?: QueueStep | undefined
+    }
+  /** The worker has lost the job while its function ran. That counts as a crash, which fails the job if it `isLast`. */
+  | { readonly type: 'interrupted'; readonly error: RecordedError; readonly isLast: boolean }
   /** The function has thrown `later`. */
   | { readonly type: 'postponed'; readonly dueMs: number }
-  /** A stop of the worker has aborted the function. */
+  /** The function sleeps or waits until `dueMs`, or until a signal has one of the `awaited` digests. */
+  | {
+      readonly type: 'suspended'
+      readonly dueMs: number
+      readonly step: QueueStep | undefined
+      readonly awaited: readonly string[]
+    }
+  /** A stop of the worker has aborted the function, or has ended it between two steps. */
   | { readonly type: 'released' }
   /** The function was never called. */
   | { readonly type: 'returned' }
@@ -68,9 +81,25 @@ export function mayBePrefetched(job: Job, rules: RetryRules): boolean {
 export function claimed(job: Job, worker: string, rules: RetryRules): Job {
   const attempt = attemptOf(job) + 1
   const isLast = (job.deaths ?? 0) + 1 >= crashLimitOf(rules) || undefined
-  return job.hook === undefined
-    ? { ...job, state: 'running', worker, attempts: attempt, isLast }
-    : { ...job, hook: 'running', worker, hookAttempts: attempt, isLast }
+  if (job.hook !== undefined)
+    return { ...job, hook: 'running', worker, hookAttempts: attempt, isLast }
+  const running: Job = { ...job, state: 'running', worker, attempts: attempt, isLast }
+  return job.step === undefined ? running : { ...running, step: undefined }
+}
+
+/** Returns a claimed job once it has saved a step. The next step has all attempts and crashes again. */
+export function advanced(job: Job): Job {
+  const isLast = job.deaths === undefined ? job.isLast : undefined
+  return { ...job, attempts: 1, deaths: undefined, isLast }
+}
+
+/** Makes a delayed job due, and ends its sleeps. Returns `undefined` if it only waits for a signal, which nothing can replace. */
+export function hurried(job: Job, nowMs: number): Job | undefined {
+  const { step, log } = job
+  if (log === undefined || step === undefined || step.type === 'step')
+    return { ...job, dueMs: nowMs }
+  if (step.type === 'waitFor' && (log.sleeps?.untilMs ?? 0) <= nowMs) return undefined
+  return { ...job, dueMs: nowMs, log: { ...log, sleeps: undefined } }
 }
 
 /** Returns the wait after a failed attempt, from 1. `fraction` is random, and adds up to a tenth. */
@@ -89,7 +118,10 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
   // A crash has failed the job, and the next job of its key may have started.
   if ((claim.hook === undefined ? job.state : job.hook) === 'failed')
     return { ...job, worker: undefined }
-  const { attempts, hookAttempts, deaths, isLast, dueMs, error } = claim
+  const hasAdvanced = savedCountOf(job.log) > savedCountOf(claim.log)
+  const { attempts, hookAttempts, deaths, isLast, dueMs, error } = hasAdvanced
+    ? advanced(claim)
+    : claim
   const running: Job = {
     ...job,
     worker: undefined,
@@ -102,13 +134,19 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
   }
   switch (end.type) {
     case 'failed': {
-      if (end.retryMs === undefined) return failed(running, end.error, now)
-      return { ...unclaimed(running, end.error), deaths: undefined, dueMs: end.retryMs }
+      const thrown = job.hook === undefined ? { ...running, step: end.step } : running
+      if (end.retryMs === undefined) return failed(thrown, end.error, now)
+      return { ...unclaimed(thrown, end.error), deaths: undefined, dueMs: end.retryMs }
     }
     case 'interrupted':
       return crashed(running, end.error, now)
     case 'postponed':
       return { ...uncounted(running), deaths: undefined, dueMs: end.dueMs }
+    case 'suspended': {
+      const isSignalled = end.awaited.some((digest) => job.log?.signals?.includes(digest))
+      const dueMs = isSignalled ? now.nowMs : end.dueMs
+      return { ...uncounted(running), deaths: undefined, dueMs, step: end.step }
+    }
     case 'released':
     case 'returned':
       return uncounted(running)
@@ -150,6 +188,8 @@ function completed(
     ...idle,
     state: 'done',
     hook: undefined,
+    log: undefined,
+    step: undefined,
     attempts: claim.attempts,
     keepMs,
     endedMs: nowMs,

@@ -5,9 +5,11 @@ import type { RetryOptions } from '../jobs/runs/run-rules.ts'
 import type { TimeLimits } from '../support/ownership/attempt.ts'
 import type { Owner } from '../support/ownership/owner.ts'
 import type { QueueJobState } from './format/job-batch.ts'
+import type { QueueStep } from './format/step-log.ts'
 
 export type { QueueJobState } from './format/job-batch.ts'
 export type { QueueKeep, QueueLimits, QueueRate } from './format/settings.ts'
+export type { QueueStep } from './format/step-log.ts'
 
 /** How a queue's job is repeated. `attempts` counts the attempts that throw, and `crashes` those whose worker is lost. */
 export interface QueueRetryOptions extends RetryOptions {
@@ -78,6 +80,17 @@ export interface WorkerOptions<Data = unknown> extends TimeLimits {
   readonly onFailed?: ((job: QueueJob<Data>, error: RecordedError) => unknown) | undefined
 }
 
+/** Options of `waitFor` of a job. */
+export interface WaitForOptions {
+  /** How long the job waits for the signal, in ms, up to ten years. It has no default. */
+  readonly timeoutMs: number
+}
+
+/** The result of `waitFor` of a job. `value` is that of the signal. */
+export type WaitForResult<Value = unknown> =
+  | { readonly timedOut: true; readonly value?: undefined }
+  | { readonly timedOut: false; readonly value: Value }
+
 /**
  * What a worker's function gets. `token` rises with each attempt of a job and with each job of a key; other jobs may
  * share it. `proof` holds while the worker has its session.
@@ -87,7 +100,7 @@ export interface QueueJob<Data = unknown> extends Owner {
   readonly id: string
   /** The data of `add`, or of the last `update`. */
   readonly data: Data
-  /** The number of this attempt, from 1. It stays the same after `later`, a deploy or a crash. `onFailed` counts its own. */
+  /** The number of this attempt, from 1. It stays the same after `later`, a deploy or a crash. Each step, and `onFailed`, counts its own. */
   readonly attempt: number
   /** When the job was first due: the time of `add` plus `delayMs`, by the leader's clock. */
   readonly plannedAt: Date
@@ -99,6 +112,19 @@ export interface QueueJob<Data = unknown> extends Owner {
   readonly fatal: (cause: unknown) => Error
   /** Returns an error to throw, which runs the job again after `ms`. That costs no attempt, and is not reported. */
   readonly later: (ms: number) => Error
+  /**
+   * Runs `fn`, saves its result under `name`, and returns a copy of it. When the job's function runs again, this returns the
+   * saved result without a call of `fn`. If `fn` throws, the attempt fails, even if the error is caught.
+   */
+  step<T>(this: void, name: string, fn: () => T | PromiseLike<T>): Promise<T>
+  /** Ends the attempt, and runs the job's function again after `ms`, up to ten years. This call then returns at once. */
+  sleep(this: void, name: string, ms: number): Promise<void>
+  /** Like `sleep`, until `signal` of the queue sends this job a signal with this name. One that has come earlier counts. */
+  waitFor<Value = unknown>(
+    this: void,
+    name: string,
+    options: WaitForOptions,
+  ): Promise<WaitForResult<Value>>
 }
 
 /** A job as `list` shows it, without its data and its result. Times are the leader's. */
@@ -123,6 +149,8 @@ export interface ListedJob {
   readonly error: RecordedError | undefined
   /** How far the hook `onFailed` has got with a failed job; `undefined` if its worker had none. */
   readonly onFailed: 'due' | 'running' | 'done' | 'failed' | undefined
+  /** The sleep or the wait that it is in, the step that has failed, or one that has been running for about a second. */
+  readonly step: QueueStep | undefined
   /** The last value of `progress`. */
   readonly progress: unknown
 }
@@ -198,11 +226,16 @@ export interface QueueControl<Data = unknown, Result = unknown> {
   /** Counts the jobs. It reads the state of each, and none of their data. */
   counts(call?: Call): Promise<QueueCounts>
   /**
-   * Gives a failed job all its attempts again, behind the other jobs of its key, or makes a delayed job due now.
-   * Returns false if there is no such job, if it is in another state, or if a job that is waiting, delayed, running or kept
-   * has taken its id.
+   * Gives a failed job all its attempts again, behind the other jobs of its key, or makes a delayed job due now. Saved steps
+   * stay, and a sleep ends. Returns false if there is no such job, if it is in another state or only waits for a signal, or if
+   * a job that is waiting, delayed, running or kept has taken its id.
    */
   retry(id: string, call?: Call): Promise<boolean>
+  /**
+   * Sends a job the value for its `waitFor` of this name, which may come later. The first signal of a name counts, so the call
+   * is safe to repeat. Returns false if there is no such job, or it is done, or that wait has timed out.
+   */
+  signal(id: string, name: string, value?: unknown, call?: Call): Promise<boolean>
   /** Deletes a job in any state. If it is running, its signal aborts. Returns false if there is no such job. */
   remove(id: string, call?: Call): Promise<boolean>
   /** Removes all jobs in a state, in several writes. Returns their number. */

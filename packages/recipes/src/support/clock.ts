@@ -15,6 +15,8 @@ export interface Clock {
   sleep(ms: number, signal?: AbortSignal): Promise<void>
   /** A sentence to append to `TIMEOUT` messages. The test kit uses it to point out that time is virtual. */
   readonly timeoutNote?: string | undefined
+  /** @internal True if this is the leader's clock too, and nobody can set it, as in the test kit. */
+  readonly neverJumps?: boolean | undefined
   /** @internal Monotonic time in ms, for durations. Default: `now`. */
   readonly monotonic?: (() => number) | undefined
 }

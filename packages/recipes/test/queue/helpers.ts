@@ -44,3 +44,11 @@ export async function createInFormat1(app: App): Promise<void> {
   for (const path of layout.skeleton(1)) txn.create(path)
   await txn.commit()
 }
+
+/** Returns the paths of the entries of all step logs of the queue `q`. */
+export async function entriesOf(app: App): Promise<string[]> {
+  const znodes = await Array.fromAsync(
+    (await app.session()).scan(layout.root, { depth: 'subtree' }),
+  )
+  return znodes.map(({ path }) => path).filter((path) => /\.\d+$/.test(path))
+}

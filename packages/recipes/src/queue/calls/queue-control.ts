@@ -20,6 +20,7 @@ import { parsePlace } from '../format/layout.ts'
 import { isSetUp, parseSettings } from '../format/settings.ts'
 import { stateOf } from '../format/job-batch.ts'
 import type { QueueLink } from './queue-link.ts'
+import { signalJob } from './signal.ts'
 import { countJobsBy } from '../reading/inspection.ts'
 import { forEachBatch } from '../reading/batches.ts'
 import { getJob, type Reading } from '../reading/jobs.ts'
@@ -30,7 +31,14 @@ import type {
   QueueJobState,
   StoredJob,
 } from '../types.ts'
-import { clearBatch, purgeBatch, removeJob, retryJob, type Change } from '../writing/changes.ts'
+import {
+  clearBatch,
+  purgeBatch,
+  removeJob,
+  retryJob,
+  type Change,
+  type Deleted,
+} from '../writing/changes.ts'
 import { asPendingWrite } from '../../support/calls/binding.ts'
 
 const batchesPerClear = 128
@@ -93,6 +101,8 @@ export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Res
       link.writer.unanswered.forget(id)
       return change('remove', id, call, removeJob)
     },
+    signal: (id, name, value, call) =>
+      asPendingWrite(sessions.pendingWrites, () => signalJob(link, { id, name, value }, call)),
     clear: (options) => asPendingWrite(sessions.pendingWrites, () => clear(link, options)),
     pause: setPaused('pause', true),
     resume: setPaused('resume', false),
@@ -128,8 +138,7 @@ async function clear(link: QueueLink, options: ClearOptions): Promise<number> {
   )
   link.writer.unanswered.forgetAll()
   const { names } = await findBatches(link, what, limits(), (one) => one === state)
-  const counts = await changeEach(link, what, limits, names, (name) => clearBatch(name, state))
-  return counts.reduce((sum, count) => sum + count, 0)
+  return deleteFromEach(link, what, limits, names, (name) => clearBatch(name, state))
 }
 
 async function deleteQueue(link: QueueLink, options: QueueDeleteOptions = {}): Promise<boolean> {
@@ -170,7 +179,7 @@ async function deleteQueue(link: QueueLink, options: QueueDeleteOptions = {}): P
         `it has ${jobCount === 1 ? '1 job' : `${jobCount} jobs`}; let them finish, or pass dropJobs: true, or --drop-jobs to the command`,
       )
     link.writer.unanswered.forgetAll()
-    await changeEach(link, what, limits, names, (name) => purgeBatch(name, dropsJobs))
+    await deleteFromEach(link, what, limits, names, (name) => purgeBatch(name, dropsJobs))
     const isDeleted = await sessions.writing(what, limits(), (signal) =>
       orUnknown(
         what,
@@ -227,20 +236,23 @@ function findBatches(
   )
 }
 
-/** Submits a change for each batch, some at a time. */
-async function changeEach<Result>(
+/** Deletes jobs from each batch, some batches at a time. Returns the number of those jobs. */
+async function deleteFromEach(
   link: QueueLink,
   what: string,
   limits: () => Call,
   names: readonly string[],
-  changeOf: (name: string) => Change<Result>,
-): Promise<Result[]> {
-  const results: Result[] = []
-  for (let at = 0; at < names.length; at += batchesPerClear) {
-    const some = names.slice(at, at + batchesPerClear)
-    results.push(
-      ...(await Promise.all(some.map(async (name) => link.submit(what, changeOf(name), limits())))),
-    )
+  changeOf: (name: string) => Change<Deleted>,
+): Promise<number> {
+  let total = 0
+  const deleteFrom = async (name: string): Promise<void> => {
+    for (;;) {
+      const { count, isComplete } = await link.submit(what, changeOf(name), limits())
+      total += count
+      if (isComplete) return
+    }
   }
-  return results
+  for (let at = 0; at < names.length; at += batchesPerClear)
+    await Promise.all(names.slice(at, at + batchesPerClear).map(deleteFrom))
+  return total
 }

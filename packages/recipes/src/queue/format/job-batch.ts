@@ -5,6 +5,7 @@
 import type { ReadResult } from '@conclave/core'
 import type { RecordedError } from '../../jobs/runs/run-record.ts'
 import { formatPlace, type JobPlace } from './layout.ts'
+import { logWeightOf, type QueueStep, type StepLog } from './step-log.ts'
 import { format, parseStored } from './stored-json.ts'
 
 /** A batch takes no further job once it has this many, or its data would exceed this size. */
@@ -20,7 +21,7 @@ const unreadMs = 5_000
 
 /**
  * - `waiting`: it is due, and waits for a worker, a limit, or an earlier job of its key.
- * - `delayed`: it waits for its `delayMs`, a retry, or the time of `later`.
+ * - `delayed`: it waits for its `delayMs`, a retry, the time of `later`, the end of a `sleep`, or a signal.
  * - `running`: a worker has claimed it.
  * - `failed`: it has no attempt left.
  * - `done`: it has finished, and stays for its `keepMs`.
@@ -50,6 +51,8 @@ export interface JobTerms {
   readonly after?: string | undefined
   /** The place of the first of the jobs that have replaced each other up to this one. `run` follows only such a line. */
   readonly origin?: string | undefined
+  /** Its saved steps and its signals, until it is done. Needs format 2. */
+  readonly log?: StepLog | undefined
 }
 
 /** The stored form of a job. Times are the leader's. */
@@ -87,6 +90,8 @@ export interface Job extends JobTerms {
   readonly error?: RecordedError | undefined
   /** MessagePack in base64. */
   readonly progress?: string | undefined
+  /** The step that runs or has failed, or the sleep or the wait that has suspended it. */
+  readonly step?: QueueStep | undefined
   /** The sizes of its attachments, if it has them. */
   readonly dataBytes?: number | undefined
   readonly resultBytes?: number | undefined
@@ -226,5 +231,6 @@ export function weightOf(job: Partial<Job>): number {
     (job.key?.length ?? 0) +
     (job.progress?.length ?? 0)
   const error = job.error === undefined ? 0 : JSON.stringify(job.error).length
-  return jobOverheadBytes + texts + error + (job.dataBytes ?? 0) + (job.resultBytes ?? 0)
+  const attached = (job.dataBytes ?? 0) + (job.resultBytes ?? 0) + logWeightOf(job.log)
+  return jobOverheadBytes + texts + error + attached
 }

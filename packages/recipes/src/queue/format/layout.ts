@@ -5,6 +5,7 @@
  *     jobs/7/BATCH            the states of up to 32 jobs (job-batch.ts)
  *     data/7/BATCH            their data, one after the other; written once
  *     data/7/BATCH-AT.data    the data of one job after `update`, and `.result` its result
+ *     data/7/BATCH-AT.0        the first entry of the step log that a job has begun at this place (step-log.ts)
  *     ids/7/ID                 the place of the job that holds an id
  *     workers/WORKER           ephemeral: a worker in one session
  *     writers/ID               a writer's receipt, with its share of the size (table/receipt.ts)
@@ -62,6 +63,11 @@ export class QueueLayout {
 
   attachment({ batch, at }: JobPlace, kind: Attachment): string {
     return `${this.data(batch)}-${at}.${kind}`
+  }
+
+  /** `log` is the name of a step log. */
+  entry(log: string, index: number): string {
+    return `${this.root}/data/${bucketOf(log.slice(0, log.indexOf('-')))}/${log}.${index}`
   }
 
   id(id: string): string {

@@ -81,7 +81,7 @@ export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob
   const { name, priority, createdMs } = batch
   const state = stateOf(job, createdMs, nowMs)
   if (state === undefined) return undefined
-  const { key, attempts = 0, endedMs, error, progress } = job
+  const { key, attempts = 0, endedMs, error, progress, step } = job
   return {
     id: idOf({ job, place: { batch: name, at: job.at } }),
     state,
@@ -93,6 +93,7 @@ export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob
     endedAt: endedMs === undefined ? undefined : new Date(endedMs),
     error,
     onFailed: job.hook,
+    step,
     progress: progress === undefined ? undefined : unpackValue(Buffer.from(progress, 'base64')),
   }
 }

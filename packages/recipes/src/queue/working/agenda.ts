@@ -104,6 +104,8 @@ function waitMsUntil(leaderMs: number, { clock }: QueueState, session: Session):
 }
 
 function jumpSafeWaitMsUntil(leaderMs: number, state: QueueState, session: Session): number {
+  // A week of virtual time would take ten thousand writes.
+  if (state.timers.neverJumps === true) return waitMsUntil(leaderMs, state, session)
   return state.clock.isKnown(session)
     ? Math.min(waitMsUntil(leaderMs, state, session), maxWaitMs)
     : 0

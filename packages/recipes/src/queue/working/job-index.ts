@@ -20,6 +20,7 @@ import {
   type JobBatch,
   type JobRecord,
 } from '../format/job-batch.ts'
+import { LogSizes } from '../steps/log-sizes.ts'
 import { isSuspect } from '../transitions.ts'
 import { FinishedJobs } from './finished-jobs.ts'
 import { KeyLines, type InLines } from './key-lines.ts'
@@ -76,6 +77,7 @@ function startsBefore(a: Entry, b: Entry): boolean {
 
 export class JobIndex {
   readonly finished = new FinishedJobs()
+  readonly logSizes = new LogSizes()
   readonly #times: Times
   readonly #owner: IndexOwner
   readonly #entries = new TransientMap<string, Entry>()
@@ -256,6 +258,7 @@ export class JobIndex {
     for (const other of this.#lines.set(entry, keys) ?? []) this.#reorder(other)
     this.#reorder(entry)
     this.finished.set(entry.batch, entry.isOwn)
+    this.logSizes.set(entry.batch)
     this.#noteRunning(entry)
     // Those that still have to wait register again.
     const followers = this.#followers.get(entry.batch.name)

@@ -1,6 +1,5 @@
 /** Implements `QueueJob`. Its functions need no `this`, and its fields are its own, so that it can be destructured and copied. */
 import { Buffer } from 'node:buffer'
-import { messageOf } from '@conclave/core/internal'
 import type { LinkedSignal } from '../../support/abort-signals.ts'
 import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
 import { enumerableGetter, type OwnershipProof } from '../../support/ownership/owner.ts'
@@ -8,6 +7,8 @@ import { jobMark } from '../../support/ownership/owner-fields.ts'
 import { checkLongTime, destinationOf } from '../arguments.ts'
 import { attemptOf, idOf } from '../format/job-batch.ts'
 import type { QueueState } from '../queue-state.ts'
+import type { AttemptSteps } from '../steps/attempt-steps.ts'
+import { Fatal, Later } from '../thrown-ends.ts'
 import type { QueueJob } from '../types.ts'
 import type { Claim } from './claims.ts'
 
@@ -20,23 +21,7 @@ export interface JobHost {
   readonly update: (claim: Claim, data: Uint8Array) => Promise<void>
 }
 
-/** What `job.fatal` returns. */
-export class Fatal extends Error {
-  override readonly name = 'FatalJobError'
-}
-
-/** What `job.later` returns. */
-export class Later extends Error {
-  override readonly name = 'PostponedJob'
-  readonly ms: number
-
-  constructor(ms: number) {
-    super(`the job runs again in ${ms} ms, if its function throws this`)
-    this.ms = ms
-  }
-}
-
-const fatal = (cause: unknown): Error => new Fatal(messageOf(cause), { cause })
+const fatal = (cause: unknown): Error => new Fatal(cause)
 const later = (ms: number): Error => new Later(checkLongTime(ms, 'ms of later()'))
 
 /** A class, because an object literal with a getter takes longer to make than an empty job to run. */
@@ -49,12 +34,16 @@ export class RunningJob implements QueueJob {
   readonly proof: OwnershipProof
   readonly progress: QueueJob['progress']
   readonly update: QueueJob['update']
+  readonly step: QueueJob['step']
+  readonly sleep: QueueJob['sleep']
+  readonly waitFor: QueueJob['waitFor']
   readonly fatal = fatal
   readonly later = later
   readonly [jobMark] = (): this => this
   readonly #signal: LinkedSignal
 
-  constructor(claim: Claim, signal: LinkedSignal, host: JobHost) {
+  /** `steps` makes them at the first call, so that other jobs do not pay for them. */
+  constructor(claim: Claim, signal: LinkedSignal, host: JobHost, steps: () => AttemptSteps) {
     this.id = claim.job.formerId ?? idOf(claim)
     this.data = unpackValue(claim.data as Uint8Array)
     this.attempt = attemptOf(claim.job)
@@ -63,6 +52,9 @@ export class RunningJob implements QueueJob {
     this.proof = { path: claim.workerSession.path, version: 0 }
     this.progress = (value) => reportProgress(claim, value, host)
     this.update = (data) => update(this, claim, data, host)
+    this.step = (name, fn) => steps().step(name, fn) as Promise<never>
+    this.sleep = (name, ms) => steps().sleep(name, ms)
+    this.waitFor = (name, options) => steps().waitFor(name, options) as Promise<never>
     this.#signal = signal
     Object.defineProperty(this, 'signal', ownSignal)
   }

@@ -207,7 +207,8 @@ export class WorkerPlan implements Plan {
     const { progress } = claim
     const next = ended(progress ? { ...job, progress } : job, claim.job, end, this.#now)
     const result = end.type === 'done' && next?.state === 'done' ? end.result : undefined
-    if (!draft.hasRoomFor(result?.length ?? 0)) return false
+    const logBytes = next?.log === undefined ? draft.logBytesOf(job) : 0
+    if (!draft.hasRoomFor((result?.length ?? 0) + logBytes)) return false
     if (result !== undefined) draft.attach(claim.place, 'result', result)
     draft.put(claim.place, next)
     return true

@@ -20,17 +20,19 @@ import { idOf, type JobBatch, type JobRecord } from '../format/job-batch.ts'
 import { hookFailedError, jobFailedError } from '../job-failed.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { Batches } from '../reading/batches.ts'
+import { StepHost, type StepOwner } from '../steps/step-host.ts'
 import type { QueueJob } from '../types.ts'
 import { deleteBuckets } from '../writing/buckets.ts'
 import type { Draft } from '../writing/draft.ts'
 import type { Participant, Plan } from '../writing/writer.ts'
 import { agendaOf, type Agenda } from './agenda.ts'
 import { Claims, type Claim } from './claims.ts'
-import { Compactor, type Submit } from './compactor.ts'
+import { Compactor } from './compactor.ts'
 import type { LingeringJobs } from './lingering-jobs.ts'
-import { nameOf, runJob, storedError, type RunContext } from './run-job.ts'
+import { nameOf, runJob, type RunContext } from './run-job.ts'
 import { StallWatch } from './stall-watch.ts'
 import type { StartPacer } from './start-pacer.ts'
+import { storedError } from './stored-error.ts'
 import { WorkerPlan, type PlanResult } from './worker-plan.ts'
 import { WorkerSession } from './worker-session.ts'
 
@@ -52,7 +54,7 @@ export interface WorkerDependencies {
   /** Resolves after the writer's next pass. */
   readonly wakeWriter: () => Promise<void>
   readonly update: RunContext['update']
-  readonly submit: Submit
+  readonly submit: StepOwner['submit']
 }
 
 export class QueueWorker implements Participant {
@@ -299,8 +301,12 @@ export class QueueWorker implements Participant {
 
   /** Leaves out whether the session is certain, which takes a look at the clock. `runJob` has to check that anyway. */
   #mayStart(workerSession: WorkerSession): boolean {
-    if (this.#isStopping || this.#dependencies.grace.hasBegun) return false
+    if (this.#isWindingDown()) return false
     return !workerSession.over.aborted && !this.#state.settings.value.isPaused
+  }
+
+  #isWindingDown(): boolean {
+    return this.#isStopping || this.#dependencies.grace.hasBegun
   }
 
   #startClaims(): void {
@@ -335,11 +341,7 @@ export class QueueWorker implements Participant {
     if (end.type === 'done' && claim.job.hook === undefined) this.#failure = undefined
     else if (end.type === 'failed' && end.retryMs === undefined)
       this.#onFailed(claim, end.error, false)
-    else if (
-      end.type === 'interrupted' &&
-      claim.job.isLast === true &&
-      !isRevoked(claim.signal as LinkedSignal)
-    )
+    else if (end.type === 'interrupted' && end.isLast && !isRevoked(claim.signal as LinkedSignal))
       this.#onFailed(claim, end.error, true)
     this.#startClaims()
     if (!this.#isWriterAwake) this.#wakeup.wake()
@@ -451,6 +453,12 @@ export class QueueWorker implements Participant {
       rules: this.#rules,
       fn: this.#fn,
       supervisor,
+      stepHost: new StepHost({
+        state: this.#state,
+        submit: this.#dependencies.submit,
+        isStopping: () => this.#isWindingDown(),
+        onSaved: () => (claims.eventCount += 1),
+      }),
       update: this.#dependencies.update,
       onProgress: (claim) => {
         if (claims.progressed.size === 0) this.#wakeup.wake()

@@ -8,10 +8,11 @@ import {
   isSparse,
   stateOf,
   weightOf,
+  type Job,
   type JobRecord,
   type JobTerms,
 } from '../format/job-batch.ts'
-import { discarded } from '../transitions.ts'
+import { discarded, hurried } from '../transitions.ts'
 import type { AddedJob, QueueJobState } from '../types.ts'
 import type { Draft } from './draft.ts'
 import type { Room } from './evictor.ts'
@@ -44,6 +45,10 @@ export interface Change<Result = unknown> {
   readonly id?: string
   readonly needsData?: boolean
   readonly batch?: string
+  /** A worker's state of `batch` from this zxid on saves the read. */
+  readonly zxid?: number
+  /** True if it goes by `bytes` of its context, although it adds no job. */
+  readonly needsSize?: true
   /** True if nobody waits for it. It is the first to fail when its transaction is refused. */
   readonly isOptional?: true
   readonly apply: (draft: Draft, context: ChangeContext) => Result | typeof deferred
@@ -174,8 +179,9 @@ export function retryJob(id: string): Change<boolean> {
     apply(draft, { dataOf }) {
       const found = find(draft, id)
       if (found?.state === 'delayed') {
-        draft.put(found.place, { ...found.job, dueMs: draft.nowMs })
-        return true
+        const due = hurried(found.job, draft.nowMs)
+        if (due !== undefined) draft.put(found.place, due)
+        return due !== undefined
       }
       const data = found?.state === 'failed' ? dataOf(found.place) : undefined
       if (found === undefined || data === undefined) return false
@@ -185,16 +191,23 @@ export function retryJob(id: string): Change<boolean> {
       // Its hook may be running.
       const after = isClaimed(found.job) ? formatPlace(found.place) : undefined
       const priority = draft.batch(found.place.batch)?.priority ?? 0
-      draft.put(found.place, discarded(found.job, 'replaced'))
-      const terms = { id: formerId ?? id, key, keepMs, retry, after }
+      const log = draft.takeLog(found.place)
+      draft.put(found.place, discarded({ ...found.job, log: undefined }, 'replaced'))
+      const terms = { id: formerId ?? id, key, keepMs, retry, after, log }
       draft.add(data, priority, holder ? takeOver(draft, holder, terms) : terms)
       return true
     },
   }
 }
 
-/** Removes the jobs of one batch that are in a state, and returns their number. */
-export function clearBatch(batch: string, state: QueueJobState): Change<number> {
+/** How far a change has got with the jobs of a batch. Their step logs may be too many znodes for one transaction. */
+export interface Deleted {
+  readonly count: number
+  readonly isComplete: boolean
+}
+
+/** Removes the jobs of one batch that are in a state. */
+export function clearBatch(batch: string, state: QueueJobState): Change<Deleted> {
   return {
     batch,
     bytes: 0,
@@ -202,14 +215,15 @@ export function clearBatch(batch: string, state: QueueJobState): Change<number> 
       const createdMs = draft.createdMsOf(batch)
       const jobs = draft.batch(batch)?.jobs ?? []
       const cleared = jobs.filter((job) => stateOf(job, createdMs, draft.nowMs) === state)
-      for (const { at } of cleared) remove(draft, foundAt(draft, { batch, at }) as Found)
-      return cleared.length
+      return deleteEach(draft, cleared, (at) =>
+        remove(draft, foundAt(draft, { batch, at }) as Found),
+      )
     },
   }
 }
 
 /** Deletes the jobs of one batch for good, even claimed ones: all of them, or only those that no call shows. */
-export function purgeBatch(batch: string, dropsJobs: boolean): Change<undefined> {
+export function purgeBatch(batch: string, dropsJobs: boolean): Change<Deleted> {
   return {
     batch,
     bytes: 0,
@@ -219,10 +233,18 @@ export function purgeBatch(batch: string, dropsJobs: boolean): Change<undefined>
       const purged = jobs.filter(
         (job) => dropsJobs || stateOf(job, createdMs, draft.nowMs) === undefined,
       )
-      for (const { at } of purged) draft.put({ batch, at }, undefined)
-      return undefined
+      return deleteEach(draft, purged, (at) => draft.put({ batch, at }, undefined))
     },
   }
+}
+
+function deleteEach(draft: Draft, jobs: readonly Job[], deleteAt: (at: number) => void): Deleted {
+  for (const [count, job] of jobs.entries()) {
+    if (job.log !== undefined && !draft.hasRoomFor(draft.logBytesOf(job)))
+      return { count, isComplete: false }
+    deleteAt(job.at)
+  }
+  return { count: jobs.length, isComplete: true }
 }
 
 /** Notes that the only call of `run` has read the result of a job. */
@@ -271,12 +293,12 @@ export function updateData(place: JobPlace, worker: string, data: Uint8Array): C
   }
 }
 
-interface Found extends JobRecord {
+export interface Found extends JobRecord {
   readonly state: QueueJobState | undefined
 }
 
 /** Finds a job by the id that it was given, or else by its generated one. */
-function find(draft: Draft, id: string): Found | undefined {
+export function find(draft: Draft, id: string): Found | undefined {
   const holder = foundAt(draft, draft.holderOf(id))
   if (holder !== undefined) return holder
   const found = foundAt(draft, parsePlace(id))

@@ -2,7 +2,7 @@
  * The changes of one transaction, before it is sent. It is pure: later changes see earlier ones, and a draft that
  * meets a conflict is thrown away.
  *
- * Invariant: the znode of an id, and the attachments of a job, change only together with the job's batch. So the
+ * Invariant: the znode of an id, and a job's attachments and step log, change only together with the job's batch. So the
  * batch's version guards them all.
  */
 import type { Attachment, JobPlace } from '../format/layout.ts'
@@ -16,6 +16,7 @@ import {
   type JobBatch,
   type BatchContent,
 } from '../format/job-batch.ts'
+import { logWeightOf, type StepLog } from '../format/step-log.ts'
 
 /** With one more batch, a transaction of this size still fits into the 1 MiB of ZooKeeper's requests. */
 const maxTxnBytes = 640 * 1024
@@ -58,12 +59,18 @@ export interface DraftedAttachment extends DraftedValue<Uint8Array> {
   readonly kind: Attachment
 }
 
+export interface DraftedEntry extends DraftedValue<Uint8Array> {
+  readonly log: string
+  readonly index: number
+}
+
 export class Draft {
   readonly nowMs: number
   readonly format: number
   readonly batches = new Map<string, DraftedBatch>()
   readonly ids = new Map<string, DraftedValue<JobPlace>>()
   readonly attachments = new Map<string, DraftedAttachment>()
+  readonly entries = new Map<string, DraftedEntry>()
   /** By how much the queue grows, as `maxBytes` counts it. */
   readonly growth = { jobCount: 0, bytes: 0 }
   /** True if the transaction adds a job. */
@@ -143,9 +150,10 @@ export class Draft {
     else if (holdsId(next) && !holdsId(old)) this.#setId(next.id, place)
     const growthBytes = (next === undefined ? 0 : weightOf(next)) - weightOf(old)
     this.growth.bytes += growthBytes
+    if (old.log !== undefined && next?.log === undefined) this.#deleteLog(old.log)
     if (next !== undefined) {
       batch.jobs[index] = next
-      if (next.error !== old.error || next.progress !== old.progress)
+      if (next.error !== old.error || next.progress !== old.progress || next.step !== old.step)
         this.#txnBytes += textBytesOf(next)
       else this.#txnBytes += claimBytes
       return
@@ -178,6 +186,35 @@ export class Draft {
       this.attachments.get(name)?.wasStored ?? this.job(place)?.[`${kind}Bytes`] !== undefined
     this.attachments.set(name, { place, kind, wasStored, value })
     this.#txnBytes += this.#basis.operationBytes + (value?.length ?? 0)
+  }
+
+  /** Appends to a step log. Call this before `put` notes the entry in the job. */
+  addEntry({ name: log, count: index }: StepLog, value: Uint8Array): void {
+    this.entries.set(`${log} ${index}`, { log, index, wasStored: false, value })
+    this.#txnBytes += this.#basis.operationBytes + value.length
+  }
+
+  /** Takes the step log from a job, and keeps its entries. A job that this draft adds must get it. */
+  takeLog(place: JobPlace): StepLog | undefined {
+    const job = this.job(place) as Job
+    if (job.log === undefined) return undefined
+    const { jobs } = this.#touch(place.batch)
+    jobs[jobs.indexOf(job)] = { ...job, log: undefined }
+    this.growth.bytes -= logWeightOf(job.log)
+    return job.log
+  }
+
+  /** Returns the size that the deletion of a job's step log would add to the transaction. */
+  logBytesOf({ log }: Job): number {
+    return (log?.count ?? 0) * this.#basis.operationBytes
+  }
+
+  #deleteLog({ name: log, count }: StepLog): void {
+    for (let index = 0; index < count; index += 1) {
+      const wasStored = !this.entries.has(`${log} ${index}`)
+      this.entries.set(`${log} ${index}`, { log, index, wasStored, value: undefined })
+    }
+    this.#txnBytes += count * this.#basis.operationBytes
   }
 
   /** An add that has not read the id may have taken it. Its create then meets a conflict, as it should. */
@@ -236,8 +273,11 @@ function textBytesOf({
   progress = '',
   error,
   retry,
+  step,
+  log,
 }: Job): number {
   const errorBytes = error === undefined ? 0 : 3 * JSON.stringify(error).length
-  const rest = retry === undefined ? 200 : 300
+  const stepBytes = (step ?? log) === undefined ? 0 : 3 * JSON.stringify([step, log]).length
+  const rest = stepBytes + (retry === undefined ? 200 : 300)
   return rest + 6 * (id.length + formerId.length + key.length) + progress.length + errorBytes
 }

@@ -23,7 +23,7 @@ export function* createdPaths(layout: QueueLayout, draft: Draft): Generator<stri
 }
 
 /**
- * Adds the writes of batches, ids and attachments. Returns a function that gives the batches as they are after the
+ * Adds the writes of batches, ids, attachments and step logs. Returns a function that gives the batches as they are after the
  * commit, from the stat of a znode that the transaction has set.
  */
 export function addOperations(
@@ -47,6 +47,8 @@ export function addOperations(
     write(txn, layout.id(id), wasStored, value && formatPlace(value))
   for (const { place, kind, wasStored, value } of draft.attachments.values())
     write(txn, layout.attachment(place, kind), wasStored, value)
+  for (const { log, index, wasStored, value } of draft.entries.values())
+    write(txn, layout.entry(log, index), wasStored, value)
 
   return ({ mzxid, mtime }) => {
     const batches: Batches = new Map()

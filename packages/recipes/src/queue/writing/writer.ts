@@ -144,7 +144,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       account.forgetSize()
       buckets.forget()
     }
-    let [addedBytes, createsJobs] = [0, false]
+    let [addedBytes, otherBytes, createsJobs] = [0, 0, false]
     // A repeat writes nothing, so no conflict would show that the queue has gone.
     if (
       !this.unanswered.isEmpty &&
@@ -155,6 +155,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     }
     for (const { item } of calls) {
       if (item.adds !== undefined) addedBytes += item.bytes + item.adds.length * jobOverheadBytes
+      if (item.needsSize === true) otherBytes += item.bytes
       createsJobs ||= item.adds !== undefined || item.needsData === true
     }
     const role = this.workers.size > 0 ? 'worker' : addedBytes > 0 ? 'producer' : 'operator'
@@ -172,7 +173,8 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     }
     if (createsJobs && !buckets.areKnown) await buckets.read(session)
     const { maxBytes } = state.settings.value
-    if (addedBytes > 0 && account.isStale(addedBytes, maxBytes, localMs))
+    const grownBytes = addedBytes + otherBytes
+    if (grownBytes > 0 && account.isStale(grownBytes, maxBytes, localMs))
       await account.measure(session, localMs)
     // A full queue must not refuse a job that it already has.
     if (account.bytes + 2 * addedBytes > maxBytes || !this.unanswered.isEmpty) this.#readsIds = true
@@ -191,7 +193,8 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     }
     for (const worker of this.workers) wanted.batches.push(...worker.unknownBatches())
     for (const { item } of calls) {
-      if (item.batch !== undefined) wanted.batches.push(item.batch)
+      if (item.batch !== undefined && !this.#knows(item.batch, item.zxid))
+        wanted.batches.push(item.batch)
       if (item.id !== undefined) wanted.ids.push(item.id)
       if (item.id !== undefined && item.needsData === true) wanted.retriedIds.push(item.id)
       for (const { terms, replaces } of item.adds ?? [])
@@ -250,6 +253,11 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     this.#isCallsFirst = !this.#isCallsFirst && results.size === 0 && waiting.length > 0
     if (!this.#conflicts.shouldSkipClaims()) for (const plan of plans) plan.planClaims()
     return { draft, plans, results }
+  }
+
+  /** Returns true if a worker has a state of the batch that is not older than the zxid. */
+  #knows(name: string, zxid = Infinity): boolean {
+    return (this.#latest(name, noReadings.batches)?.mzxid ?? -1) >= zxid
   }
 
   /** Returns the latest known state of a batch. */

@@ -75,6 +75,14 @@ export class Binding {
     return isRevoked(signal) ? signal.reason : this.#abandonment
   }
 
+  /** The name of an ownership that the calling code has taken inside this callback, such as a lock, and still has. */
+  get innerName(): string | undefined {
+    const around = callers.get() ?? noBindings
+    const inner = around.slice(around.indexOf(this) + 1).find(({ isRunning }) => isRunning)
+    const binding = inner ?? HandleScope.values<Binding>()[0]
+    return binding && binding.#name
+  }
+
   /** Calls the callback. It and all that it starts are bound until `end`. */
   begin<T>(fn: () => T): T {
     this.end()

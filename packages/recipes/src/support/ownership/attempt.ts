@@ -248,6 +248,15 @@ export class Attempt {
     return writes === undefined ? ending : { ...ending, writes }
   }
 
+  /** Throws if a part of the callback that has just returned, such as a step of a job, may have left its work unfinished. */
+  throwIfStoppedEarly(): void {
+    const { signal } = this.invocation
+    const abort = signal.wasAborted ? this.#abort : undefined
+    // A loss cannot have stopped code that never looks at its signal.
+    const ending = this.#cutShort(abort === 'lost' && !signal.isExposed ? undefined : abort)
+    if (ending !== undefined && ending.state !== 'done') throw ending.error
+  }
+
   /** A suffix for error messages, which warns that the result is stored despite the abort. */
   get #resultKeptNote(): string {
     const { rerun } = this.invocation

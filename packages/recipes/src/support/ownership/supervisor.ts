@@ -7,8 +7,9 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { TransientSet } from '@conclave/core/internal'
-import { after, whenAborted } from '../abort-signals.ts'
+import { after, whenAborted, type LinkedSignal } from '../abort-signals.ts'
 import type { Attempt, Invocation } from './attempt.ts'
+import type { Binding } from '../calls/binding.ts'
 import { isOnStack, nameFrame } from '../calls/call-stack.ts'
 import { CallerValue } from '../calls/caller.ts'
 import type { Clock } from '../clock.ts'
@@ -63,6 +64,12 @@ export class Supervisor {
   callingAttempt(): Attempt | undefined {
     const one = caller.get()
     return one !== undefined && this.#running.has(one) ? one : undefined
+  }
+
+  /** Returns the running attempt with this binding, if an abort or a shutdown may have reached it. */
+  disturbedAttemptOf(binding: Binding, signal: LinkedSignal): Attempt | undefined {
+    if (!signal.wasAborted && this.interruptions?.shutdownReason === undefined) return undefined
+    return Iterator.from(this.#running).find((one) => one.binding === binding)
   }
 
   /**

@@ -1,0 +1,124 @@
+/** What the steps of all attempts of one worker share. attempt-steps.ts has those of one attempt. */
+import { CoordinationError, type Call, type Session } from '@conclave/core'
+import { TransientSet } from '@conclave/core/internal'
+import { LRUCache } from 'lru-cache'
+import { asNotice } from '../../support/application-callbacks.ts'
+import { unbound } from '../../support/calls/binding.ts'
+import { startTimer } from '../../support/clock.ts'
+import { codeOf, isAboutSize } from '../../support/error-codes.ts'
+import { logWeightOf, type StepLog } from '../format/step-log.ts'
+import type { QueueState } from '../queue-state.ts'
+import type { Change } from '../writing/changes.ts'
+import type { LogChange } from './changes.ts'
+import { LogCopy } from './log-copy.ts'
+import type { LogSizes } from './log-sizes.ts'
+
+/** Without the copies of suspended jobs, one that sleeps n times would read n² / 2 entries. */
+const maxCopiesBytes = 4 * 1024 * 1024
+/** A write that finds no room is sent again, because the alternative is to run its step again. */
+const refusals = { count: 30, pauseMs: 1_000 }
+const showEveryMs = 1_000
+const reportEveryMs = 3_600_000
+/** A result waits through an outage, as the end of a job does. */
+const patient: Call = { timeoutMs: Infinity }
+
+/** What steps need of their worker. */
+export interface StepOwner {
+  readonly state: QueueState
+  readonly submit: <Result>(change: Change<Result>, call?: Call) => Promise<Result>
+  readonly isStopping: () => boolean
+  readonly onSaved: () => void
+}
+
+/** An attempt that uses steps. */
+interface Showable {
+  /** Publishes its current step, if that has changed. */
+  show(): void
+}
+
+export class StepHost {
+  readonly owner: StepOwner
+  readonly #attempts = new TransientSet<Showable>()
+  /** By session, because a restore can undo entries. */
+  readonly #copies = new WeakMap<Session, LRUCache<string, LogCopy>>()
+  #cancelTimer: (() => void) | undefined
+  /** The local time of the last report that first steps wait. */
+  #reportedMs = -Infinity
+
+  constructor(owner: StepOwner) {
+    this.owner = owner
+  }
+
+  /** Notes an attempt that has called its first step. */
+  begin(attempt: Showable): void {
+    this.#attempts.add(attempt)
+    if (this.#cancelTimer === undefined) this.#showLater()
+  }
+
+  end(attempt: Showable): void {
+    this.#attempts.delete(attempt)
+    if (this.#attempts.size > 0) return
+    this.#cancelTimer?.()
+    this.#cancelTimer = undefined
+  }
+
+  /** Returns what is known of a log. */
+  takeCopy(session: Session, log: StepLog | undefined): LogCopy {
+    if (log === undefined) return new LogCopy()
+    const copies = this.#copies.get(session)
+    const copy = copies?.get(log.name)
+    copies?.delete(log.name)
+    return copy ?? new LogCopy()
+  }
+
+  /** Keeps the copy of a log whose job will run again. */
+  keepCopy(session: Session, log: StepLog, copy: LogCopy): void {
+    const copies = this.#copies.get(session) ?? new LRUCache({ maxSize: maxCopiesBytes })
+    this.#copies.set(session, copies.set(log.name, copy, { size: logWeightOf(log) }))
+  }
+
+  /** Returns true if a job may save its first step. Otherwise it reports why not. */
+  async admits(session: Session, sizes: LogSizes | undefined): Promise<boolean> {
+    const { state } = this.owner
+    const { what, settings, clock, host } = state
+    let reason: CoordinationError
+    if (settings.value.format === 1 && !(await state.upgrade(session))) {
+      const message = `the jobs of ${what} wait at their first step, because steps would lock out the processes of 0.12.0: they continue once none is left, if this process may read the app's members`
+      reason = new CoordinationError('UNIMPLEMENTED', message)
+    } else if (sizes !== undefined && sizes.bytes > settings.value.maxBytes) {
+      const message = `the jobs of ${what} wait at their first step, because the saved steps of other jobs take ${sizes.bytes} bytes, and maxBytes is ${settings.value.maxBytes}: let steps return less, remove failed jobs, or raise maxBytes`
+      reason = new CoordinationError('LIMIT_EXCEEDED', message)
+    } else return true
+    if (clock.localMs >= this.#reportedMs + reportEveryMs) {
+      this.#reportedMs = clock.localMs
+      host.onError(asNotice(reason), what)
+    }
+    return false
+  }
+
+  /** Resolves like the change. */
+  async write(change: LogChange): Promise<StepLog | undefined> {
+    const { state, submit, onSaved } = this.owner
+    for (let count = 1; ; count += 1) {
+      try {
+        const log = await submit(change, patient)
+        if (change.isOptional !== true) onSaved()
+        return log
+      } catch (error) {
+        const lacksRoom = isAboutSize(error) || codeOf(error) === 'BUSY'
+        if (!lacksRoom || count === refusals.count || state.host.sessions.closing.aborted)
+          throw error
+        await state.timers.sleep(refusals.pauseMs)
+      }
+    }
+  }
+
+  /** A write for each step would double their cost, so only those that last are shown. */
+  #showLater(): void {
+    const show = (): void => {
+      for (const attempt of this.#attempts) attempt.show()
+      this.#showLater()
+    }
+    this.#cancelTimer = unbound(() => startTimer(this.owner.state.timers, showEveryMs, show))
+  }
+}

@@ -1,0 +1,291 @@
+/** Steps, sleeps and signals, while nothing fails but the job's own function. */
+import type { App, QueueJob } from 'conclave/recipes'
+import { ensemble } from 'conclave/testing'
+import { expect, test } from 'vitest'
+import { memberOf } from '../members-of.ts'
+import { entriesOf, none, numbered, range } from './helpers.ts'
+
+const [hourMs, dayMs] = [3_600_000, 86_400_000]
+
+test('a job sleeps through a week without a slot, and runs each step once', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue<string, number[]>('q')
+  const seen: string[] = []
+  queue.work(
+    async ({ data, step, sleep }) => {
+      const days: number[] = []
+      try {
+        for (const day of data === 'week' ? range(7) : []) {
+          days.push(await step(`mail ${day}`, () => (seen.push(`mail ${day}`), group.clock.now())))
+          await sleep(`night ${day}`, dayMs)
+        }
+      } finally {
+        seen.push(`end of ${data}`)
+      }
+      return days
+    },
+    { concurrency: 1 },
+  )
+  await queue.add('week', { id: 'a', keepMs: dayMs })
+  await queue.run('other')
+  await group.advance(hourMs)
+  const step = { type: 'sleep', name: 'night 0' }
+  expect(await queue.get('a')).toMatchObject({ state: 'delayed', attempts: 0, step })
+  await group.advance(7 * dayMs)
+
+  expect(seen.filter((one) => one !== 'end of other')).toEqual([
+    ...range(7).map((day) => `mail ${day}`),
+    'end of week',
+  ])
+  const { result = [], step: last } = (await queue.get('a'))!
+  const gaps = result.slice(1).map((ms, at) => ms - result[at]!)
+  expect(gaps.filter((ms) => ms >= dayMs && ms < dayMs + 1_000)).toHaveLength(6)
+  expect([last, await entriesOf(app), errors]).toEqual([undefined, [], []])
+})
+
+test('a step returns the same value in its first run and in a replay', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  class Receipt {
+    readonly at = new Date(7)
+    readonly items = [1n, undefined]
+  }
+  const seen: unknown[] = []
+  queue.work(async (job) => {
+    const receipt = await job.step('a\n\ud800', () => new Receipt())
+    seen.push([
+      Object.getPrototypeOf(receipt),
+      structuredClone(receipt),
+      await job.step<unknown>('b', () => undefined),
+    ])
+    receipt.items.pop()
+    await job.sleep('c', 0)
+  })
+  await queue.run(1)
+  const expected = [Object.prototype, { at: new Date(7), items: [1n, undefined] }, undefined]
+  expect(seen).toEqual([expected, expected])
+})
+
+test('the first signal of a name counts, whether it comes before, during or after the start of its wait', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  const sender = (await memberOf(group)).app.queue('q')
+  expect(await sender.signal('a', 'early', 0)).toBe(false)
+  await queue.add(1, { id: 'a', keepMs: dayMs })
+  const answers = [await sender.signal('a', 'early', 1), await sender.signal('a', 'early', 2)]
+  queue.work(async (job) => {
+    await job.step('send', () => sender.signal('a', 'during', 3))
+    const results = []
+    for (const name of ['early', 'during', 'never', 'late'])
+      results.push(await job.waitFor(name, { timeoutMs: hourMs }))
+    return results
+  })
+  await group.advance(1.5 * hourMs)
+  expect((await sender.list()).jobs).toMatchObject([{ step: { type: 'waitFor', name: 'late' } }])
+  answers.push(await sender.signal('a', 'never'), await sender.signal('a', 'late'))
+  await group.advance(100)
+  answers.push(await sender.signal('a', 'other'))
+
+  expect(answers).toEqual([true, true, false, true, false])
+  expect((await queue.get('a'))?.result).toEqual([
+    { timedOut: false, value: 1 },
+    { timedOut: false, value: 3 },
+    { timedOut: true },
+    { timedOut: false, value: undefined },
+  ])
+})
+
+test('a signal wakes a job whose wait was suspended while another step still ran', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  queue.work((job) =>
+    Promise.all([
+      job.sleep('a', 2_000),
+      job.waitFor('b', { timeoutMs: dayMs }),
+      job.step('c', () => group.clock.sleep(1_000).then(() => queue.signal(job.id, 'b', 7))),
+    ]),
+  )
+  const result = await queue.run(1, { timeoutMs: 3_000 })
+  expect(result).toEqual([undefined, { timedOut: false, value: 7 }, true])
+})
+
+test('each step has all attempts, its error cannot be caught, and retry() keeps the steps before it', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const queue = app.queue('q')
+  const runs: string[] = []
+  const failures = { a: 1, b: 1, c: 2, d: 0 }
+  queue.work(
+    async (job) => {
+      for (const name of ['a', 'b', 'c', 'd'] as const) {
+        const run = (): void => {
+          runs.push(name)
+          if (failures[name]-- > 0) throw new Error(`no ${name}`)
+        }
+        await job.step(name, run).catch(() => undefined)
+      }
+    },
+    { retry: { attempts: 2, backoffMs: 10 }, onFailed: (_, { message }) => runs.push(message) },
+  )
+  await queue.add(1, { id: 'x' })
+  await group.advance(1_000)
+  const step = { type: 'step', name: 'c' }
+  expect(await queue.get('x')).toMatchObject({ state: 'failed', attempts: 2, step })
+  await queue.retry('x')
+  await group.advance(1_000)
+  expect(runs).toEqual(['a', 'a', 'b', 'b', 'c', 'c', 'no c', 'c', 'd'])
+  expect(await queue.counts()).toMatchObject({ ...none, bytes: 0 })
+  expect(await entriesOf(app)).toEqual([])
+})
+
+test('retry() ends a sleep, but no wait for a signal and no later sleep', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  queue.work(async (job) => {
+    await job.sleep('long', dayMs)
+    await job.sleep('short', hourMs)
+    await job.waitFor('paid', { timeoutMs: 2 * dayMs })
+  })
+  await queue.add(1, { id: 'a' })
+  const seen = []
+  for (const ms of [100, hourMs, 100]) {
+    await group.advance(100)
+    seen.push((await queue.get('a'))?.step?.name)
+    if (ms === hourMs) await group.advance(ms)
+    else seen.push(await queue.retry('a'))
+  }
+  expect(seen).toEqual(['long', true, 'short', 'paid', false])
+})
+
+test('a sleeping job holds back its key, and one that replaces it starts from the first step', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const queue = app.queue<string>('q')
+  const seen: string[] = []
+  queue.work(async (job) => {
+    await job.step('begin', () => seen.push(`begin ${job.data}`))
+    await job.sleep('wait', 1_000)
+    seen.push(`end ${job.data}`)
+  })
+  await queue.addAll([
+    { data: 'a', id: 'x', key: 'k' },
+    { data: 'b', key: 'k' },
+  ])
+  await group.advance(500)
+  await queue.add('c', { id: 'x', key: 'k', replace: true })
+  await group.advance(3_000)
+  expect(seen).toEqual(['begin a', 'begin b', 'end b', 'begin c', 'end c'])
+  expect(await entriesOf(app)).toEqual([])
+})
+
+test('a step that lasts is shown, and no later step runs once its job is removed', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue('q')
+  const seen: string[] = []
+  queue.work(async (job) => {
+    for (const name of ['a', 'b', 'c'])
+      await job.step(name, () => (seen.push(name), group.clock.sleep(3_000)))
+  })
+  await queue.add(1, { id: 'x' })
+  await group.advance(4_500)
+  expect(await queue.get('x')).toMatchObject({ step: { type: 'step', name: 'b' } })
+  await queue.remove('x')
+  await group.advance(10_000)
+  expect([seen, await entriesOf(app), errors]).toEqual([['a', 'b'], [], []])
+})
+
+test('maxRunMs limits each attempt, and a step that it has cut short is not saved', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  const lengths = [5_000, 500]
+  queue.work(
+    async (job) => {
+      await job.sleep('a', 60_000)
+      const wait = () => group.clock.sleep(lengths.shift()!, job.signal)
+      return job.step('b', () =>
+        wait().then(
+          () => 'whole',
+          () => 'partial',
+        ),
+      )
+    },
+    { maxRunMs: 1_000 },
+  )
+  const result = queue.run(1)
+  await group.advance(70_000)
+  expect(await result).toBe('whole')
+})
+
+test('clear() and delete() remove logs that are too many znodes for one transaction', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const queue = app.queue<number>('q')
+  const worker = queue.work(async (job) => {
+    await Promise.all(range(900).map((at) => job.step(`s${at}`, () => at)))
+    if (job.data < 4) throw job.fatal('no')
+    await job.sleep('long', dayMs)
+  })
+  await queue.addAll(numbered(8))
+  await group.advance(5_000)
+  await worker.stop()
+  expect(await queue.clear({ state: 'failed' })).toBe(4)
+  expect(await entriesOf(app)).toHaveLength(4 * 901)
+  expect(await queue.delete({ dropJobs: true })).toBe(true)
+})
+
+const wait = { timeoutMs: 1 }
+const many = (count: number, call: (name: string) => Promise<unknown>) =>
+  Promise.all(range(count).map((at) => call(`s${at}`)))
+const mistakes: Record<string, (job: QueueJob, app: App) => Promise<unknown>> = {
+  'step "a" was called twice': (job) => many(2, () => job.step('a', () => 1)),
+  'the name for sleep() is a number': (job) => job.sleep(5 as never, 5),
+  'the name for step() has 201 bytes': (job) => job.step('x'.repeat(201), () => 1),
+  'step "a"': (job) => job.step('a', Promise.resolve() as never),
+  'the result of step "a"': (job) => job.step('a', () => ({ callback: () => 1 })),
+  'ms of sleep "a"': (job) => job.sleep('a', '1d' as never),
+  'timeoutMs of waitFor "a"': (job) => job.waitFor('a', undefined as never),
+  'sleep "b" was called inside step "a"': (job) => job.step('a', () => job.sleep('b', 1)),
+  'waitFor "a" was called inside lock l': (job, app) => app.lock('l', () => job.waitFor('a', wait)),
+  'sleep "a" was called inside lock l': async (job, app) => {
+    const lock = await app.acquire('l')
+    await job.sleep('a', 1).finally(() => lock.release())
+  },
+  'returned before the end of sleep "a"': (job) =>
+    Promise.race([job.sleep('a', dayMs), job.step('b', () => 1)]),
+  'step "s1000" is one too many': (job) => many(1_001, (name) => job.step(name, () => 1)),
+  'waitFor "s250" is one too many': (job) => many(251, (name) => job.waitFor(name, wait)),
+  'step "s2" cannot be saved': (job) => many(3, (name) => job.step(name, () => 'x'.repeat(4e5))),
+}
+
+test.each(Object.entries(mistakes))('a mistake fails its job at once: %s', async (text, fn) => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue('q')
+  queue.work((job) => fn(job, app).catch(() => undefined))
+  await expect(queue.run(1, { timeoutMs: 1_000 })).rejects.toMatchObject({
+    code: 'JOB_FAILED',
+    message: expect.stringContaining(text) as unknown,
+  })
+  expect(errors).toHaveLength(1)
+  expect(await app.lock('l', () => 'free')).toBe('free')
+})
+
+test('a step may take a lock or run in one, and onFailed has no steps', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue('q')
+  queue.work(
+    async (job) => {
+      const a = await job.step('a', () => app.lock('l', () => job.step('inner', () => 1)))
+      const b = await app.lock('l', () => job.step('b', () => 2))
+      await job.sleep('c', 1)
+      throw job.fatal(`${a} ${b}`)
+    },
+    { onFailed: (job) => job.step('a', () => 3) },
+  )
+  await queue.add(1)
+  await group.advance(1_000)
+  expect(errors.map(String)).toEqual(['1 2', expect.stringContaining('called in onFailed')])
+})
