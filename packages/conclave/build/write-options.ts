@@ -47,6 +47,7 @@ limits, timing, ZooKeeper's port, sessions and backups, and the flags of the com
         AddOptions: 'For `add()` and `run()` of a queue, and for each job of `addAll()`.',
         WorkerOptions: 'For `work()` of a queue.',
         QueueRetryOptions: "The option `retry` of a queue's job or worker.",
+        QueueGroupLimits: 'The option `perGroup` of a queue.',
         QueueKeep: 'The option `keep` of a queue.',
         JobListOptions: 'For `list()` of a queue.',
         ClearOptions: 'For `clear()` of a queue.',

@@ -84,6 +84,7 @@ export type {
   QueueControl,
   QueueCounts,
   QueueDeleteOptions,
+  QueueGroupLimits,
   QueueJob,
   QueueJobState,
   QueueKeep,

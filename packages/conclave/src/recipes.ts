@@ -121,6 +121,7 @@ export {
   type QueueControl,
   type QueueCounts,
   type QueueDeleteOptions,
+  type QueueGroupLimits,
   type QueueJob,
   type QueueJobState,
   type QueueKeep,

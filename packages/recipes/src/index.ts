@@ -138,6 +138,7 @@ export type {
   QueueControl,
   QueueCounts,
   QueueDeleteOptions,
+  QueueGroupLimits,
   QueueJob,
   QueueJobState,
   QueueKeep,

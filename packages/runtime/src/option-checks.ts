@@ -31,7 +31,7 @@ export function requireBag(value: unknown, where: string): Bag {
 /** The fields of every kind of owner: a lock, several locks, a leadership, a partition, a run and a queue's job. */
 const ownerKeys = [
   ...['token', 'proof', 'release', 'owner', 'publish', 'partition', 'checkpoint', 'commit'],
-  ...['plannedAt', 'attempt', 'isManual', 'key', 'data', 'delete'],
+  ...['plannedAt', 'attempt', 'isManual', 'key', 'group', 'data', 'delete'],
   ...['id', 'progress', 'update', 'fatal', 'later', 'step', 'sleep', 'waitFor'],
 ]
 

@@ -22,6 +22,7 @@ import type { JobTerms, RetryRules } from './format/job-batch.ts'
 import { limitKeys } from './format/settings.ts'
 import type {
   AddOptions,
+  QueueGroupLimits,
   QueueJobState,
   QueueKeep,
   QueueLimits,
@@ -30,7 +31,7 @@ import type {
   WorkerOptions,
 } from './types.ts'
 
-export const jobKeys = ['id', 'replace', 'key', 'priority', 'delayMs', 'retry', 'keepMs']
+export const jobKeys = ['id', 'replace', 'key', 'group', 'priority', 'delayMs', 'retry', 'keepMs']
 export const jobStates: readonly QueueJobState[] = [
   'waiting',
   'delayed',
@@ -45,6 +46,7 @@ const tenYearsMs = 3_653 * 24 * 3_600_000
 const bounds = {
   maxBytes: { min: 1_024, max: Number.MAX_SAFE_INTEGER, what: 'a number of bytes' },
   maxRunning: { min: 1, max: 1_000_000, what: 'Infinity, or a number of jobs' },
+  perGroup: { min: 1, max: 1_000_000, what: 'a number of jobs' },
   rate: { min: 1, max: 1_000_000_000, what: 'a number of jobs' },
   priority: { min: -(2 ** 31), max: 2 ** 31 - 1, what: 'a priority' },
   keep: { min: 0, max: 1_000_000_000, what: 'a number of jobs' },
@@ -81,14 +83,15 @@ export function destinationOf(what: string, readers: Readers): Destination {
 export function checkLimits(options: QueueLimits | undefined, what: string): QueueLimits {
   refuseBullMqOptions(options)
   checkOptions(options, limitKeys, what)
-  const { maxBytes, maxRunning, rate, keep } = options ?? {}
+  const { maxBytes, maxRunning, rate, perGroup, keep } = options ?? {}
   if (maxBytes !== undefined) integerOption(maxBytes, 'maxBytes', bounds.maxBytes)
   if (maxRunning !== undefined && maxRunning !== Infinity)
     integerOption(maxRunning, 'maxRunning', bounds.maxRunning)
   return {
     ...(maxBytes !== undefined && { maxBytes }),
     ...(maxRunning !== undefined && { maxRunning }),
-    ...(rate !== undefined && { rate: rate !== false && checkRate(rate) }),
+    ...(rate !== undefined && { rate: rate !== false && checkRate(rate, 'rate') }),
+    ...(perGroup !== undefined && { perGroup: perGroup !== false && checkPerGroup(perGroup) }),
     ...(keep !== undefined && { keep: keep !== false && checkKeep(keep) }),
   }
 }
@@ -98,12 +101,14 @@ export function checkJob(data: unknown, options: AddOptions, to: Destination): C
   const { priority = 0, delayMs, keepMs, retry } = options
   const id = optionBeside(jobMark, options, 'id')
   const key = optionBeside(runMark, options, 'key')
+  const group = optionBeside(jobMark, options, 'group')
   const replaces = flagOption(options.replace, 'replace')
   if (replaces && id === undefined)
     throw badOption('replace', true, 'it needs the option id, which names the job to replace')
   const terms: { -readonly [Term in keyof JobTerms]: JobTerms[Term] } = {}
   if (id !== undefined) terms.id = checkName(id, 'id')
   if (key !== undefined) terms.key = checkName(key, 'key')
+  if (group !== undefined) terms.group = checkName(group, 'group')
   if (delayMs !== undefined && delayMs !== 0) terms.delayMs = checkLongTime(delayMs, 'delayMs')
   if (keepMs !== undefined) terms.keepMs = checkLongTime(keepMs, 'keepMs')
   if (retry !== undefined) terms.retry = checkRetry(retry)
@@ -138,18 +143,31 @@ export function checkLongTime(ms: unknown, option: string): number {
   return durationOption(ms, option, 0, tenYearsMs)
 }
 
-function checkRate(rate: QueueRate): QueueRate {
-  if (!isRecord(rate))
-    throw badOption(
-      'rate',
-      rate,
-      'expected false, or an object such as { limit: 10, windowMs: 1000 }',
-    )
-  refuseBullMqOptions(rate, 'rate.')
-  refuseUnknownKeys(rate, ['limit', 'windowMs'], 'rate.')
+function checkRate(rate: QueueRate, option: 'rate' | 'perGroup.rate'): QueueRate {
+  if (!isRecord(rate)) {
+    const expected = `${option === 'rate' ? 'false, or ' : ''}an object such as { limit: 10, windowMs: 1000 }`
+    throw badOption(option, rate, `expected ${expected}`)
+  }
+  refuseBullMqOptions(rate, `${option}.`)
+  refuseUnknownKeys(rate, ['limit', 'windowMs'], `${option}.`)
   return {
-    limit: integerOption(rate.limit, 'rate.limit', bounds.rate),
-    windowMs: durationOption(rate.windowMs, 'rate.windowMs', 1),
+    limit: integerOption(rate.limit, `${option}.limit`, bounds.rate),
+    windowMs: durationOption(rate.windowMs, `${option}.windowMs`, 1),
+  }
+}
+
+function checkPerGroup(perGroup: QueueGroupLimits): QueueGroupLimits {
+  const expected = 'expected false, or an object with maxRunning or rate, such as { maxRunning: 2 }'
+  if (!isRecord(perGroup)) throw badOption('perGroup', perGroup, expected)
+  refuseBullMqOptions(perGroup, 'perGroup.')
+  refuseUnknownKeys(perGroup, ['maxRunning', 'rate'], 'perGroup.')
+  const { maxRunning, rate }: QueueGroupLimits = perGroup
+  if (maxRunning === undefined && rate === undefined)
+    throw badOption('perGroup', perGroup, expected)
+  if (maxRunning !== undefined) integerOption(maxRunning, 'perGroup.maxRunning', bounds.perGroup)
+  return {
+    ...(maxRunning !== undefined && { maxRunning }),
+    ...(rate !== undefined && { rate: checkRate(rate, 'perGroup.rate') }),
   }
 }
 
@@ -185,7 +203,7 @@ function checkRetry(retry: QueueRetryOptions): RetryRules {
   }
 }
 
-/** An id or a key can be personal data, so no error shows one. */
+/** An id, a key or a group can be personal data, so no error shows one. */
 function checkName(name: unknown, option: string): string {
   if (name === '') throw badOption(option, name, 'expected at least one character')
   if (typeof name !== 'string') throw badSecretOption(option, name, 'expected a string')

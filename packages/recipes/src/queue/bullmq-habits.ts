@@ -17,6 +17,10 @@ const remedies = new Map([
   ['keep.age', 'write keep.ms'],
   ['rate.max', 'write rate.limit'],
   ['rate.duration', 'write rate.windowMs'],
+  ['perGroup.concurrency', 'write perGroup.maxRunning'],
+  ['perGroup.limit', 'write perGroup.rate: { limit, windowMs }'],
+  ['perGroup.rate.max', 'write perGroup.rate.limit'],
+  ['perGroup.rate.duration', 'write perGroup.rate.windowMs'],
 ])
 
 /** Throws `BAD_OPTION` for an option of BullMQ that has another form here. */

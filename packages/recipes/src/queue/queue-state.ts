@@ -17,7 +17,9 @@ import {
   defaultSettings,
   differenceOf,
   formatSettings,
+  forFormat1,
   isSetUp,
+  laterOptionsOf,
   parseSettings,
   withOptions,
   type Settings,
@@ -122,16 +124,16 @@ export class QueueState {
     const given = this.#given
     let storable = given
     await this.#change(session, session.alive, async (stored) => {
-      const needsUpgrade = stored.format < latestFormat && typeof given.keep === 'object'
+      const needsUpgrade = stored.format < latestFormat && laterOptionsOf(given).length > 0
       const isLooking = needsUpgrade || !this.#hasObservedRollout
       const mayUpgrade = isLooking && (await this.#observeRollout(session)) !== 'mixed'
-      storable = needsUpgrade && !mayUpgrade ? withoutKeep(given) : given
+      storable = needsUpgrade && !mayUpgrade ? forFormat1(given) : given
       const fresh = Object.entries(storable).filter(([option]) => !(option in this.#stored[role]))
       const settings = withOptions(stored, Object.fromEntries(fresh), role === 'worker')
       return needsUpgrade && mayUpgrade ? { ...settings, format: latestFormat } : settings
     })
     this.#stored.producer = this.#stored[role] = storable
-    if (storable !== given) this.#postponeKeep()
+    if (storable !== given) this.#postpone(laterOptionsOf(given))
     this.#compareOptions()
     return true
   }
@@ -207,11 +209,11 @@ export class QueueState {
     return retry(this.dependenciesIn(session), write, { onConflict: 'retry', signal })
   }
 
-  #postponeKeep(): void {
+  #postpone(options: readonly string[]): void {
     const isFirst = this.#upgradePollMs === -Infinity
     this.#upgradePollMs = this.clock.localMs + upgradePollMs
     if (!isFirst) return
-    const message = `option keep of ${this.what} does not apply yet, because it would lock out the processes of 0.12.0: it applies once none is left, if this process may read the app's members`
+    const message = `option ${options.join(' and option ')} of ${this.what} does not apply yet, because it would lock out the processes of 0.12.0: it applies once none is left, if this process may read the app's members`
     this.host.onError(asNotice(new CoordinationError('UNIMPLEMENTED', message)), this.what)
   }
 
@@ -233,7 +235,7 @@ export class QueueState {
     if (emptyRoot === undefined) await ensureZnode(this.dependenciesIn(session), parentOf(root))
     const format = (await this.#observeRollout(session)) === 'current' ? latestFormat : 1
     // No job may start without the options.
-    const options = format === latestFormat ? this.#given : withoutKeep(this.#given)
+    const options = format === latestFormat ? this.#given : forFormat1(this.#given)
     const settings = withOptions({ ...defaultSettings, format }, options, false)
     const txn = session.txn()
     if (emptyRoot === undefined) txn.create(root, formatSettings(settings))
@@ -255,9 +257,4 @@ export class QueueState {
     this.disagreement = asNotice(new CoordinationError('BAD_OPTION', message))
     if (message !== previous) this.host.onError(this.disagreement, this.what)
   }
-}
-
-/** Returns the options that format 1 can hold. */
-function withoutKeep(options: QueueLimits): QueueLimits {
-  return Object.fromEntries(Object.entries(options).filter(([option]) => option !== 'keep'))
 }

@@ -8,7 +8,7 @@ import type { QueueJobState } from './format/job-batch.ts'
 import type { QueueStep } from './format/step-log.ts'
 
 export type { QueueJobState } from './format/job-batch.ts'
-export type { QueueKeep, QueueLimits, QueueRate } from './format/settings.ts'
+export type { QueueGroupLimits, QueueKeep, QueueLimits, QueueRate } from './format/settings.ts'
 export type { QueueStep } from './format/step-log.ts'
 
 /** How a queue's job is repeated. `attempts` counts the attempts that throw, and `crashes` those whose worker is lost. */
@@ -37,6 +37,11 @@ export interface AddOptions extends Call {
    * a retry, holds back the rest. At most 200 bytes. Default: none.
    */
   readonly key?: string | undefined
+  /**
+   * Whose job it is, such as a tenant's id, in at most 200 bytes. Groups take turns, and `perGroup` of the queue limits each.
+   * Default: none. Such jobs take their turns as one group, without limits.
+   */
+  readonly group?: string | undefined
   /** Jobs with a lower number start first. An integer from -2,147,483,648 to 2,147,483,647. Default: 0. */
   readonly priority?: number | undefined
   /** The time before the job may start, in ms, up to ten years. Default: 0. */
@@ -100,6 +105,8 @@ export interface QueueJob<Data = unknown> extends Owner {
   readonly id: string
   /** The data of `add`, or of the last `update`. */
   readonly data: Data
+  /** The option `group`. */
+  readonly group: string | undefined
   /** The number of this attempt, from 1. It stays the same after `later`, a deploy or a crash. Each step, and `onFailed`, counts its own. */
   readonly attempt: number
   /** When the job was first due: the time of `add` plus `delayMs`, by the leader's clock. */
@@ -135,6 +142,8 @@ export interface ListedJob {
   readonly state: QueueJobState
   /** The option `key`. */
   readonly key: string | undefined
+  /** The option `group`. */
+  readonly group: string | undefined
   /** The option `priority`. */
   readonly priority: number
   /** The number of attempts that have begun, and count. */

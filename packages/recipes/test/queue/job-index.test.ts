@@ -5,7 +5,7 @@ test("another worker's job is startable at the very time that the index has name
   const stat = { createdMs: 0, czxid: 1, mzxid: 1, version: 0, textBytes: 0 }
   const batch = { ...stat, name: 'batch', priority: 0, bytes: 1, jobs: [{ at: 0, size: 1 }] }
   for (let us = 0; us < 1_000; us += 1) {
-    const times = { earliestMs: 0, localMs: 250 + us / 1_000 }
+    const times = { earliestMs: 0, latestMs: 0, localMs: 250 + us / 1_000 }
     const index = new JobIndex(times, [batch], { mayRun: () => true, onClaimer: () => undefined })
     index.share(0, 2)
     if (!index.hasForeignBacklog) index.share(1, 2)

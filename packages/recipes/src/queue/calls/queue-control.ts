@@ -13,9 +13,11 @@ import { orAborted } from '../../support/abort-signals.ts'
 import { remainingLimits } from '../../support/calls/deadline.ts'
 import { scanned } from '../../support/calls/scanned.ts'
 import { inSession } from '../../support/calls/sessions.ts'
+import { ignoring } from '../../support/error-codes.ts'
 import { isConflict, retry } from '../../support/writes/retry.ts'
 import { orUnknown } from '../../support/writes/unknown-outcome.ts'
 import { checkId, jobStates } from '../arguments.ts'
+import { isWindowName } from '../format/lanes.ts'
 import { parsePlace } from '../format/layout.ts'
 import { isSetUp, parseSettings } from '../format/settings.ts'
 import { stateOf } from '../format/job-batch.ts'
@@ -24,6 +26,7 @@ import { signalJob } from './signal.ts'
 import { countJobsBy } from '../reading/inspection.ts'
 import { forEachBatch } from '../reading/batches.ts'
 import { getJob, type Reading } from '../reading/jobs.ts'
+import { readLanes } from '../reading/lanes.ts'
 import type {
   ClearOptions,
   QueueControl,
@@ -34,6 +37,7 @@ import type {
 import {
   clearBatch,
   purgeBatch,
+  purgeWindow,
   removeJob,
   retryJob,
   type Change,
@@ -180,6 +184,7 @@ async function deleteQueue(link: QueueLink, options: QueueDeleteOptions = {}): P
       )
     link.writer.unanswered.forgetAll()
     await deleteFromEach(link, what, limits, names, (name) => purgeBatch(name, dropsJobs))
+    await purgeWindows(link, what, limits)
     const isDeleted = await sessions.writing(what, limits(), (signal) =>
       orUnknown(
         what,
@@ -192,6 +197,17 @@ async function deleteQueue(link: QueueLink, options: QueueDeleteOptions = {}): P
     if (isDeleted) return true
   }
   throw refusal('other processes keep adding jobs; stop them first')
+}
+
+/** There can be more windows than one transaction may delete. */
+async function purgeWindows(link: QueueLink, what: string, limits: () => Call): Promise<void> {
+  const { layout, host } = link.state
+  const znodes = await host.sessions.reading(what, limits(), (signal) =>
+    readIn(link, signal, ({ session }) => readLanes(session, layout, { signal })),
+  )
+  const names = znodes.map(({ path }) => layout.laneNameAt(path) ?? '').filter(isWindowName)
+  // Another call may be deleting them too.
+  await deleteFromEach(link, what, limits, names, purgeWindow).catch(ignoring('NO_NODE'))
 }
 
 /** Deletes all znodes of a queue in one transaction. Returns false if it has a job or a worker, or gets one meanwhile. */
@@ -236,7 +252,7 @@ function findBatches(
   )
 }
 
-/** Deletes jobs from each batch, some batches at a time. Returns the number of those jobs. */
+/** Deletes jobs from each batch, or each window, some at a time. Returns the number of those jobs. */
 async function deleteFromEach(
   link: QueueLink,
   what: string,

@@ -1,5 +1,5 @@
 /**
- * A *job batch*: up to 32 jobs that were added together, with one priority. Its znode has their states as JSON, and
+ * A *job batch*: up to 32 jobs that were added together, with one priority, and with groups of one lane or none. Its znode has their states as JSON, and
  * changes by compare-and-set. A job never moves to another batch, and a batch is deleted with its last job.
  */
 import type { ReadResult } from '@conclave/core'
@@ -41,6 +41,8 @@ export interface RetryRules {
 export interface JobTerms {
   readonly id?: string | undefined
   readonly key?: string | undefined
+  /** It does not count against `maxBytes`, because a worker of 0.12.0 would not take that back. */
+  readonly group?: string | undefined
   /** Counts from the creation of the batch, so that a producer needs no clock. */
   readonly delayMs?: number | undefined
   readonly keepMs?: number | undefined

@@ -3,6 +3,7 @@
  *
  *     (the root)               the format, the options and the pause (settings.ts)
  *     jobs/7/BATCH            the states of up to 32 jobs (job-batch.ts)
+ *     jobs/lane-7/…           what counts against `perGroup` (lanes.ts)
  *     data/7/BATCH            their data, one after the other; written once
  *     data/7/BATCH-AT.data    the data of one job after `update`, and `.result` its result
  *     data/7/BATCH-AT.0        the first entry of the step log that a job has begun at this place (step-log.ts)
@@ -14,6 +15,7 @@
  */
 import { hashOfName } from '../../support/encoding/name-hash.ts'
 import { nameOf } from '../../table/layout.ts'
+import { isInLane } from './lanes.ts'
 
 export const bucketCount = 64
 
@@ -79,10 +81,22 @@ export class QueueLayout {
     return `${this.workers}/${name}`
   }
 
-  /** Returns the name of the batch at a path below `jobs`; `undefined` for a bucket. */
+  /** Returns the name of the batch at a path below `jobs`; `undefined` for a bucket, and in a lane. */
   batchAt(path: string): string | undefined {
     const slash = path.lastIndexOf('/')
-    return slash > this.jobs.length ? path.slice(slash + 1) : undefined
+    if (slash <= this.jobs.length || isInLane(path, this.jobs.length + 1)) return undefined
+    return path.slice(slash + 1)
+  }
+
+  /** Returns the path of a name of lanes.ts. */
+  inLane(name: string): string {
+    return `${this.jobs}/${name}`
+  }
+
+  /** Reverses `inLane`, for a path below `jobs`. Returns `undefined` for buckets and batches. */
+  laneNameAt(path: string): string | undefined {
+    const from = this.jobs.length + 1
+    return isInLane(path, from) ? path.slice(from) : undefined
   }
 }
 

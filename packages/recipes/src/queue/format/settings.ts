@@ -13,6 +13,14 @@ export interface QueueRate {
   readonly windowMs: number
 }
 
+/** The limits of each group of a queue, in all processes together. At least one of them must be given. */
+export interface QueueGroupLimits {
+  /** The maximum number of jobs of one group that run at a time, from 1 to 1,000,000. Default: no limit. */
+  readonly maxRunning?: number | undefined
+  /** Limits how often the jobs of one group start, such as `{ limit: 5, windowMs: 1_000 }`. Default: no limit. */
+  readonly rate?: QueueRate | undefined
+}
+
 /** The history of a queue: the jobs that are done, and the failed ones that `onFailed` has handled. */
 export interface QueueKeep {
   /** How long such a job stays, in ms, up to ten years. */
@@ -37,6 +45,11 @@ export interface QueueLimits {
   /** Limits how often jobs start, such as `{ limit: 10, windowMs: 1_000 }`. `false` removes a stored limit. Default: no limit. */
   readonly rate?: QueueRate | false | undefined
   /**
+   * Limits each `group` of jobs, such as `{ maxRunning: 2 }`. It replaces a stored value as a whole, and `false` removes that.
+   * It does not limit jobs without a group. Default: groups take turns, without limits.
+   */
+  readonly perGroup?: QueueGroupLimits | false | undefined
+  /**
    * Keeps finished jobs with their results and ids, such as `{ ms: 86_400_000, count: 5_000 }`. The oldest go sooner if they
    * fill half of `maxBytes`. `false` removes a stored value. Default: only the jobs with `keepMs` stay.
    */
@@ -48,6 +61,7 @@ export interface Limits {
   readonly maxBytes: number
   readonly maxRunning: number
   readonly rate: QueueRate | false
+  readonly perGroup: QueueGroupLimits | false
   readonly keep: QueueKeep | false
 }
 
@@ -58,13 +72,16 @@ export interface Settings extends Limits {
   readonly lifted: readonly string[]
 }
 
-export const limitKeys = ['maxBytes', 'maxRunning', 'rate', 'keep'] as const
+export const limitKeys = ['maxBytes', 'maxRunning', 'rate', 'perGroup', 'keep'] as const
+/** The options that need format 2, unless they are `false`. */
+const laterKeys = ['perGroup', 'keep'] as const
 
 export const defaultSettings: Settings = {
   format: 1,
   maxBytes: 64 * 1024 * 1024,
   maxRunning: Infinity,
   rate: false,
+  perGroup: false,
   keep: false,
   isPaused: false,
   lifted: [],
@@ -76,12 +93,13 @@ export function isSetUp(root: ReadResult | undefined): root is ReadResult {
 }
 
 export function formatSettings(settings: Settings): string {
-  const { format, maxBytes, maxRunning, rate, keep, isPaused, lifted } = settings
+  const { format, maxBytes, maxRunning, rate, perGroup, keep, isPaused, lifted } = settings
   return JSON.stringify({
     format,
     maxBytes,
     ...(maxRunning !== Infinity && { maxRunning }),
     ...(rate !== false && { rate }),
+    ...(perGroup !== false && { perGroup }),
     ...(keep !== false && { keep }),
     isPaused,
     ...(lifted.length > 0 && { lifted }),
@@ -105,6 +123,17 @@ export function withOptions(stored: Settings, options: QueueLimits, isWorker: bo
   return settings
 }
 
+/** Returns the names of the options that format 1 cannot hold. */
+export function laterOptionsOf(options: QueueLimits): string[] {
+  return laterKeys.filter((option) => typeof options[option] === 'object')
+}
+
+/** Returns the options that format 1 can hold. */
+export function forFormat1(options: QueueLimits): QueueLimits {
+  const later = laterOptionsOf(options)
+  return Object.fromEntries(Object.entries(options).filter(([option]) => !later.includes(option)))
+}
+
 /** Throws like `parseStored`. */
 export function parseSettings(data: Uint8Array, path: string): Settings {
   return { ...defaultSettings, ...(parseStored(data, path) as Partial<Settings>) }
@@ -113,6 +142,11 @@ export function parseSettings(data: Uint8Array, path: string): Settings {
 /** Returns true if each claim has to be counted in the znode `usage`. */
 export function isThrottled({ maxRunning, rate }: Limits): boolean {
   return maxRunning !== Infinity || rate !== false
+}
+
+/** Returns the rate of each group. */
+export function groupRateOf(perGroup: Limits['perGroup']): QueueRate | false {
+  return perGroup !== false && (perGroup.rate ?? false)
 }
 
 /** An option that has two values, as texts. */
@@ -133,5 +167,7 @@ export function differenceOf(own: QueueLimits, other: QueueLimits): Difference |
 function showLimit(value: QueueLimits[keyof QueueLimits]): string {
   if (typeof value !== 'object') return String(value)
   if ('limit' in value) return `${value.limit} in ${value.windowMs} ms`
-  return `${value.count ?? 'all'} jobs for ${value.ms} ms`
+  if ('ms' in value) return `${value.count ?? 'all'} jobs for ${value.ms} ms`
+  const { maxRunning = Infinity, rate = false } = value
+  return `{ maxRunning: ${maxRunning}, rate: ${showLimit(rate)} }`
 }

@@ -63,7 +63,9 @@ export async function forEachBatch(
   onBatch: (batch: JobBatch) => void,
 ): Promise<void> {
   const [, ...buckets] = await scanned(source, layout.jobs, 'children', { signal })
-  const paths = buckets.filter(({ stat }) => stat.numChildren > 0).map(({ path }) => path)
+  const paths = buckets
+    .filter(({ path, stat }) => stat.numChildren > 0 && layout.laneNameAt(path) === undefined)
+    .map(({ path }) => path)
   let count = 0
   const scan = async (bucket: string): Promise<void> => {
     for await (const znode of source.scan(bucket, { depth: 'children', signal })) {

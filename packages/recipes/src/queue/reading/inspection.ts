@@ -9,6 +9,7 @@ import { dueMsOf, stateOf, weightOf } from '../format/job-batch.ts'
 import { defaultSettings, isSetUp, parseSettings } from '../format/settings.ts'
 import type { QueueCounts } from '../types.ts'
 import { forEachBatch } from './batches.ts'
+import { measureWindows } from './lanes.ts'
 
 /** Returns the queues of the processes that have joined at `group`, such as `/shop`, sorted by path. */
 export async function findQueues(
@@ -50,6 +51,7 @@ export async function countJobsBy(
   const counts = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 }
   let [bytes, oldestMs] = [0, Infinity]
   if (isSetUp(root)) {
+    bytes = await measureWindows(source, layout, { signal })
     await forEachBatch(source, layout, { clock, signal }, (batch) => {
       bytes += batch.bytes
       for (const job of batch.jobs) {

@@ -81,11 +81,12 @@ export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob
   const { name, priority, createdMs } = batch
   const state = stateOf(job, createdMs, nowMs)
   if (state === undefined) return undefined
-  const { key, attempts = 0, endedMs, error, progress, step } = job
+  const { key, group, attempts = 0, endedMs, error, progress, step } = job
   return {
     id: idOf({ job, place: { batch: name, at: job.at } }),
     state,
     key,
+    group,
     priority,
     attempts,
     addedAt: new Date(createdMs),

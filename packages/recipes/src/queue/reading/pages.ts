@@ -1,6 +1,7 @@
 /** Lists the jobs of a queue in the order of their batches' names, a page at a time. */
 import { ignoring } from '../../support/error-codes.ts'
 import { stateOf, type JobBatch } from '../format/job-batch.ts'
+import { isInLane } from '../format/lanes.ts'
 import { formatPlace, type JobPlace } from '../format/layout.ts'
 import type { JobPage, ListedJob, QueueJobState } from '../types.ts'
 import { batchesPerRead, readBatches, yieldToEventLoop } from './batches.ts'
@@ -76,7 +77,7 @@ export class Pages {
 async function batchNames({ session, layout, signal }: Reading): Promise<string[]> {
   const childrenOf = async (path: string, read?: 'linearizable'): Promise<readonly string[]> =>
     (await session.children(path, { read, signal }).catch(ignoring('NO_NODE'))) ?? []
-  const buckets = await childrenOf(layout.jobs, 'linearizable')
+  const buckets = (await childrenOf(layout.jobs, 'linearizable')).filter((one) => !isInLane(one))
   return (await Promise.all(buckets.map((one) => childrenOf(`${layout.jobs}/${one}`)))).flat()
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Session } from '@conclave/core'
 import type { WorkerRules } from '../arguments.ts'
-import { isThrottled } from '../format/settings.ts'
+import { groupRateOf, isThrottled } from '../format/settings.ts'
 import { nextRoomMs, redated, refunded, roomOf, type Usage } from '../format/usage.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { Claims } from './claims.ts'
@@ -50,6 +50,7 @@ export function agendaOf(facts: WorkerFacts): Agenda {
   const [settings, nowMs] = [state.settings.value, Math.floor(earliestMs)]
   const index = workerSession?.over.aborted === false ? workerSession.index : undefined
   index?.advance()
+  index?.groups.advance(settings.perGroup)
   const { deadlines, undated } = (index && workerSession?.crashes()) ?? noCrashes
   const crashed = [...deadlines.keys()].filter((name) => (deadlines.get(name) ?? 0) <= localMs)
   const usage = correctedUsage(facts, crashed)
@@ -60,9 +61,9 @@ export function agendaOf(facts: WorkerFacts): Agenda {
   const slotCount = rules.concurrency - claims.held.size
   const isLimited = isThrottled(settings)
   const free = isLimited ? Math.min(slotCount, roomOf(usage, settings, nowMs)) : slotCount
-  const total = mayClaim ? free + (isLimited ? 0 : claims.prefetchCount) : 0
-  const hasSuspect = claims.suspectCount === 0 && index?.suspect !== undefined
-  const startableMs = hasSuspect ? localMs : (index?.startableSinceMs ?? Infinity)
+  const mayPrefetch = !isLimited && groupRateOf(settings.perGroup) === false
+  const total = mayClaim ? free + (mayPrefetch ? claims.prefetchCount : 0) : 0
+  const startableMs = index === undefined ? Infinity : startableSinceMs(index, claims)
   const hasNoSlot =
     slotCount <= 0 || (free <= 0 && roomOf(usage, { ...settings, rate: false }, nowMs) <= 0)
   const wantsJobs = mayClaim && startableMs !== Infinity
@@ -72,8 +73,8 @@ export function agendaOf(facts: WorkerFacts): Agenda {
   if (index !== undefined && workerSession !== undefined && waitMs > 0) {
     const { session } = workerSession
     const roomMs =
-      wantsJobs && free <= 0 && !hasNoSlot ? nextRoomMs(usage, settings, nowMs) : Infinity
-    const dueMs = Math.min(index.delayedMs, roomMs)
+      wantsJobs && free <= 0 && !hasNoSlot ? nextRoomMs(usage, settings.rate, nowMs) : Infinity
+    const dueMs = Math.min(index.delayedMs, index.groups.dueMs, roomMs)
     waitMs = Math.min(
       waitMs,
       usage === state.usage.value && undated.length === 0 ? Infinity : 0,
@@ -92,8 +93,24 @@ export function agendaOf(facts: WorkerFacts): Agenda {
     dropsHistory: historyMs <= nowMs,
     usage,
     room: { free, total },
-    isSaturated: wantsJobs && hasNoSlot && claims.held.size > 0,
+    isSaturated:
+      (wantsJobs && hasNoSlot && claims.held.size > 0) || (mayClaim && fillsGroup(facts, index)),
   }
+}
+
+/** Returns the local time from which a job may start, if there is a slot. */
+function startableSinceMs(index: JobIndex, { suspectCount }: Claims): number {
+  const { groups } = index
+  if (suspectCount === 0 && (index.suspect ?? groups.suspect) !== undefined) return -Infinity
+  return Math.min(index.startableSinceMs, groups.startableSinceMs)
+}
+
+/** Returns true if jobs of a group wait for the end of one that this worker runs. */
+function fillsGroup({ state, claims }: WorkerFacts, { groups }: JobIndex): boolean {
+  if (state.settings.value.perGroup === false) return false
+  for (const { job } of claims.held)
+    if (job.group !== undefined && groups.isSaturated(job.group)) return true
+  return false
 }
 
 /** The longer ago the leader's clock was sampled, the less is known of it. So a long wait ends when the time may have come, and the writer takes a new sample. */
@@ -126,7 +143,7 @@ function correctedUsage(facts: WorkerFacts, crashed: readonly string[]): Usage {
       ({ end, countedMs }) => end?.type === 'returned' && countedMs + rate.windowMs > latestMs,
     )
     .map(({ countedMs }) => countedMs)
-  return redated(unused.length === 0 ? usage : refunded(usage, unused), settings.value, latestMs)
+  return redated(refunded(usage, unused), rate, latestMs)
 }
 
 function recounted(

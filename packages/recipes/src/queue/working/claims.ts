@@ -26,7 +26,7 @@ export interface Claim extends JobRecord {
   data: Uint8Array | undefined
   /** The local time after which it is returned instead of started. */
   startByMs: number
-  /** The leader's time at which it counts against `rate`; `-Infinity` if it does not. */
+  /** The leader's time at which it counts against the rates; `-Infinity` if there is none. */
   countedMs: number
   /** These are set when its function starts. */
   signal: LinkedSignal | undefined
@@ -36,6 +36,10 @@ export interface Claim extends JobRecord {
   end: End | undefined
   /** How long its function took; `Infinity` if it did not run. */
   ranMs: number
+}
+
+export function wasBrief({ ranMs }: Claim): boolean {
+  return ranMs < prefetch.briefMs
 }
 
 export class Claims {
@@ -109,9 +113,9 @@ export class Claims {
   pace(commitMs: number, concurrency: number): void {
     if (this.ended.length === 0) return
     let [shortCount, areBrief] = [0, true]
-    for (const { ranMs } of this.ended) {
-      shortCount += Number(ranMs < commitMs)
-      areBrief &&= ranMs < prefetch.briefMs
+    for (const claim of this.ended) {
+      shortCount += Number(claim.ranMs < commitMs)
+      areBrief &&= wasBrief(claim)
     }
     const count = Math.max(prefetch.perJob * shortCount, areBrief ? concurrency : 0)
     this.prefetchCount = Math.min(count, prefetch.maxCount)

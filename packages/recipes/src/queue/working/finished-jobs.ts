@@ -1,6 +1,7 @@
 /** The part of a worker's index that has the done and the failed jobs: their sizes, and which of them is deleted next. */
 import { TransientMap, TransientSet } from '@conclave/core/internal'
 import { Heap } from '../../support/heap.ts'
+import { visit } from '../../support/visit.ts'
 import {
   evictableMsOf,
   expiryOf,
@@ -13,7 +14,6 @@ import {
   type JobRecord,
 } from '../format/job-batch.ts'
 import type { Limits } from '../format/settings.ts'
-import { visit } from './visit.ts'
 
 /** A worker leaves what has expired in another's share for this long, so that they do not race for it. */
 const foreignDelayMs = 1_000

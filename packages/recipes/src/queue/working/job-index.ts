@@ -8,6 +8,8 @@
 import { TransientMap, TransientSet } from '@conclave/core/internal'
 import { hashOfName } from '../../support/encoding/name-hash.ts'
 import { Heap } from '../../support/heap.ts'
+import { visit } from '../../support/visit.ts'
+import { laneOf } from '../format/lanes.ts'
 import { parsePlace } from '../format/layout.ts'
 import {
   dueMsOf,
@@ -20,22 +22,16 @@ import {
   type JobBatch,
   type JobRecord,
 } from '../format/job-batch.ts'
+import { GroupIndex, type Sliced, type Startable, type Times } from '../groups/group-index.ts'
 import { LogSizes } from '../steps/log-sizes.ts'
 import { isSuspect } from '../transitions.ts'
 import { FinishedJobs } from './finished-jobs.ts'
 import { KeyLines, type InLines } from './key-lines.ts'
-import { visit } from './visit.ts'
 
 /** A worker takes from another's share what has been ready for `afterMs`, if it has nothing else, or that is `olderMs` older. */
 const stealing = { afterMs: 20, olderMs: 1_000 }
 /** The names of this many deleted batches are kept, so that a late report of an earlier state does not revive them. */
 const maxDeletedCount = 4_096
-
-/** The current time, as the leader has it at least, and as this process has it. */
-export interface Times {
-  readonly earliestMs: number
-  readonly localMs: number
-}
 
 /** What an index needs of its worker. */
 export interface IndexOwner {
@@ -46,24 +42,18 @@ export interface IndexOwner {
 }
 
 /** A batch, with the values that it is ordered by. */
-interface Entry extends InLines<Entry> {
+interface Entry extends InLines<Entry>, Sliced {
   batch: JobBatch
   /** Those of the batch, or what `assume` has put in their place. */
   jobs: readonly Job[]
   isOwn: boolean
-  /** When the oldest job that may start was due, and the local time since which there is one. */
+  /** When the oldest job without a group that may start was due, and the local time since which there is one. */
   readyMs: number
   readySinceMs: number
   /** When the next delayed job is due. */
   delayedMs: number
   /** The leader's time that these go by. A job that was due then stays due if the clock is set back. */
   orderedMs: number
-}
-
-/** Jobs of one batch that may start. */
-export interface Startable {
-  readonly batch: JobBatch
-  readonly jobs: readonly Job[]
 }
 
 function isOlder({ batch: a }: Entry, { batch: b }: Entry): boolean {
@@ -78,6 +68,8 @@ function startsBefore(a: Entry, b: Entry): boolean {
 export class JobIndex {
   readonly finished = new FinishedJobs()
   readonly logSizes = new LogSizes()
+  /** Orders the jobs that have a group. */
+  readonly groups: GroupIndex
   readonly #times: Times
   readonly #owner: IndexOwner
   readonly #entries = new TransientMap<string, Entry>()
@@ -97,6 +89,7 @@ export class JobIndex {
   constructor(times: Times, batches: JobBatch[], owner: IndexOwner) {
     this.#owner = owner
     this.#times = times
+    this.groups = new GroupIndex(times)
     batches.sort((a, b) => a.czxid - b.czxid || (a.name < b.name ? -1 : 1))
     for (const batch of batches) this.onWatched(batch.name, batch)
   }
@@ -121,7 +114,7 @@ export class JobIndex {
     return (this.#foreign.first?.readySinceMs ?? Infinity) + stealing.afterMs
   }
 
-  /** The first suspect that may start. `startable` yields none of them. */
+  /** The first suspect that may start. `startable` yields none of them. `groups` has those with a group. */
   get suspect(): Startable | undefined {
     const entry = this.#suspects.first
     return entry && { batch: entry.batch, jobs: this.#readyJobs(entry).filter(isSuspect) }
@@ -176,8 +169,9 @@ export class JobIndex {
     if (index === this.#share.index && count === this.#share.count) return
     this.#share = { index, count }
     this.finished.trimsHistory = index === 0
+    this.groups.share((lane) => lane % count === index)
     for (const entry of this.#entries.values()) {
-      if (entry.isOwn === this.#isOwn(entry.batch.name)) continue
+      if (entry.isOwn === this.#isOwn(entry.batch)) continue
       this.#heapOf(entry).delete(entry)
       entry.isOwn = !entry.isOwn
       this.#heapOf(entry).toggle(entry, entry.readyMs !== Infinity)
@@ -192,8 +186,8 @@ export class JobIndex {
       this.#reorder(first)
   }
 
-  /** Yields the jobs that this worker should start, the most urgent first. The index must not change meanwhile. */
-  *startable(): Generator<Startable> {
+  /** Yields the jobs without a group that this worker should start, the most urgent first. The index must not change meanwhile. */
+  *startable(): Generator<Startable, void> {
     const { localMs } = this.#times
     const next = (): Entry | undefined => {
       const [own, foreign] = [this.#own.first, this.#foreign.first]
@@ -227,7 +221,8 @@ export class JobIndex {
       batch,
       jobs: batch.jobs,
       links: undefined,
-      isOwn: this.#isOwn(batch.name),
+      slices: undefined,
+      isOwn: this.#isOwn(batch),
       readyMs: Infinity,
       readySinceMs: 0,
       delayedMs: Infinity,
@@ -271,9 +266,11 @@ export class JobIndex {
     const { createdMs } = entry.batch
     const { earliestMs, localMs } = this.#times
     let [readyMs, delayedMs, hasSuspect] = [Infinity, Infinity, false]
+    let grouped: Job[] | undefined
     for (const job of this.#unblockedJobs(entry)) {
       const dueMs = dueMsOf(job, createdMs)
       if (isDelayed(job, createdMs, earliestMs)) delayedMs = Math.min(delayedMs, dueMs)
+      else if (job.group !== undefined) (grouped ??= []).push(job)
       else if (isSuspect(job)) hasSuspect = true
       else readyMs = Math.min(readyMs, dueMs)
     }
@@ -284,6 +281,7 @@ export class JobIndex {
     this.#heapOf(entry).toggle(entry, readyMs !== Infinity)
     this.#delayed.toggle(entry, delayedMs !== Infinity)
     this.#suspects.toggle(entry, hasSuspect)
+    this.groups.set(entry, grouped, localMs)
   }
 
   /** Goes by what is stored, since an end that is only assumed may still need its claim. */
@@ -326,9 +324,11 @@ export class JobIndex {
     return true
   }
 
-  #isOwn(name: string): boolean {
+  #isOwn({ name, jobs }: JobBatch): boolean {
+    const group = jobs[0]?.group
     // The low bits choose the bucket.
-    return (hashOfName(name) >>> 8) % this.#share.count === this.#share.index
+    const hash = group === undefined ? hashOfName(name) >>> 8 : laneOf(group)
+    return hash % this.#share.count === this.#share.index
   }
 
   #heapOf({ isOwn }: Entry): Heap<Entry> {

@@ -28,6 +28,7 @@ const later = (ms: number): Error => new Later(checkLongTime(ms, 'ms of later()'
 export class RunningJob implements QueueJob {
   readonly id: string
   data: unknown
+  readonly group: string | undefined
   readonly attempt: number
   readonly plannedAt: Date
   readonly token: bigint
@@ -46,6 +47,7 @@ export class RunningJob implements QueueJob {
   constructor(claim: Claim, signal: LinkedSignal, host: JobHost, steps: () => AttemptSteps) {
     this.id = claim.job.formerId ?? idOf(claim)
     this.data = unpackValue(claim.data as Uint8Array)
+    this.group = claim.job.group
     this.attempt = attemptOf(claim.job)
     this.plannedAt = new Date(claim.plannedMs)
     this.token = BigInt(claim.zxid)

@@ -18,8 +18,10 @@ import {
   type JobRecord,
 } from '../format/job-batch.ts'
 import type { JobPlace } from '../format/layout.ts'
-import { isThrottled } from '../format/settings.ts'
+import { groupRateOf, isThrottled } from '../format/settings.ts'
 import { formatUsage, startWithinMs } from '../format/usage.ts'
+import type { Startable } from '../groups/group-index.ts'
+import { GroupPlan } from '../groups/group-plan.ts'
 import type { QueueState } from '../queue-state.ts'
 import { dataIn, dataPathOf } from '../reading/batches.ts'
 import {
@@ -33,8 +35,8 @@ import {
 import type { Draft } from '../writing/draft.ts'
 import type { Plan } from '../writing/writer.ts'
 import type { Agenda } from './agenda.ts'
-import type { Claim, Claims } from './claims.ts'
-import type { JobIndex, Startable } from './job-index.ts'
+import { wasBrief, type Claim, type Claims } from './claims.ts'
+import type { JobIndex } from './job-index.ts'
 import type { WorkerSession } from './worker-session.ts'
 
 /** The claims of one plan read at most about this much data. */
@@ -77,11 +79,15 @@ export class WorkerPlan implements Plan {
   readonly #progress: (readonly [Claim, string | undefined])[] = []
   readonly #stopped: Claim[] = []
   readonly #claims: Claim[] = []
+  /** The batches whose data the claims read, and its size. */
+  readonly #claimedBatches = new Set<string>()
   #claimedBytes = 0
   /** How many jobs may still be claimed, for free slots and in all. */
   readonly #room: { free: number; total: number }
   /** Under a rate, the time from the sending in which the claims must start. */
-  #withinMs = Infinity
+  readonly #withinMs: number
+  /** Set if the index has groups, or windows. */
+  #groups: GroupPlan | undefined
   readonly #failed: JobRecord[] = []
   readonly #dropped: JobRecord[] = []
   #data: Promise<Map<string, ReadResult | undefined>> | undefined
@@ -93,6 +99,11 @@ export class WorkerPlan implements Plan {
     this.#session = session
     this.#now = { nowMs: draft.nowMs, hasHook: context.rules.onFailed !== undefined }
     this.#room = { ...context.agenda.room }
+    const { rate, perGroup } = context.state.settings.value
+    this.#withinMs = Math.min(
+      startWithinMs(rate, context.commitMs),
+      startWithinMs(groupRateOf(perGroup), context.commitMs),
+    )
   }
 
   planEnds(): void {
@@ -112,7 +123,7 @@ export class WorkerPlan implements Plan {
   }
 
   planClaims(): void {
-    const { state, claims, workerSession, agenda, commitMs } = this.#context
+    const { state, claims, workerSession, agenda } = this.#context
     const { index } = agenda
     const settings = state.settings.value
     // The slots and the keys of the other ends are not free before those are stored.
@@ -120,7 +131,10 @@ export class WorkerPlan implements Plan {
     if (index !== undefined && workerSession !== undefined) {
       this.#freeOrphans(index)
       if (agenda.dropsHistory) this.#dropHistory(index)
+      this.#assumeKeysFree(index)
+      this.#beginGroups(index)
       if (this.#room.total > 0) this.#claimFrom(workerSession, index)
+      this.#groups?.finish()
     }
     let { usage } = agenda
     const count = isThrottled(settings) ? this.#claims.length : 0
@@ -132,7 +146,6 @@ export class WorkerPlan implements Plan {
         running: { ...usage.running, [name]: (usage.running[name] ?? 0) + count },
       }
     }
-    if (settings.rate !== false) this.#withinMs = startWithinMs(settings.rate, commitMs)
     this.#draft.usage = formatUsage(
       usage,
       { claimed: count, withinMs: this.#withinMs },
@@ -162,6 +175,7 @@ export class WorkerPlan implements Plan {
     const data = this.#data && (await this.#data)
     const { localMs } = state.clock
     claims.forgetEnds(this.#endCount)
+    if (commit !== undefined) this.#groups?.onCommitted(commit)
     for (const claim of this.#stopped) claims.stopped.delete(claim)
     for (const [claim, progress] of this.#progress)
       if (claim.progress === progress) claims.progressed.delete(claim)
@@ -251,19 +265,91 @@ export class WorkerPlan implements Plan {
     }
   }
 
+  /** Lets the next jobs of the keys start whose jobs end in this transaction. */
+  #assumeKeysFree(index: JobIndex): void {
+    if (this.#room.total <= 0) return
+    const { ended: ends } = this.#context.claims
+    const names = ends.flatMap(({ job, place }) => (job.key === undefined ? [] : place.batch))
+    for (const name of new Set(names))
+      index.assume(name, [...(this.#draft.batch(name)?.jobs ?? [])])
+  }
+
+  #beginGroups({ groups }: JobIndex): void {
+    if (groups.isEmpty && groups.lanes.dueMs === Infinity) return
+    const { state, claims } = this.#context
+    const [{ perGroup: limits }, { latestMs }] = [state.settings.value, state.clock]
+    const context = { groups, limits, latestMs, withinMs: this.#withinMs }
+    this.#groups = new GroupPlan(context, this.#draft)
+    for (const { job, end, countedMs } of claims.hasReturned ? claims.ended : [])
+      if (job.group !== undefined && end?.type === 'returned')
+        this.#groups.refund(job.group, countedMs)
+  }
+
   #claimFrom(workerSession: WorkerSession, index: JobIndex): void {
-    const draft = this.#draft
-    const { claims } = this.#context
-    for (const name of new Set(
-      claims.ended.flatMap(({ job, place }) => (job.key === undefined ? [] : place.batch)),
-    ))
-      index.assume(name, [...(draft.batch(name)?.jobs ?? [])])
-    const suspect = claims.suspectCount === 0 ? index.suspect : undefined
-    if (suspect !== undefined)
-      this.#claimAll(workerSession, { ...suspect, jobs: suspect.jobs.slice(0, 1) })
-    const mayTakeAdded = draft.hasAdds && !index.hasForeignBacklog
+    if (this.#groups !== undefined && !index.groups.isEmpty) {
+      this.#claimInTurns(workerSession, index, this.#groups)
+      return
+    }
+    this.#claimSuspect(workerSession, index)
+    const mayTakeAdded = this.#draft.hasAdds && !index.hasForeignBacklog
     for (const startable of index.startable()) if (!this.#claimAll(workerSession, startable)) return
     if (mayTakeAdded) this.#claimAdded(workerSession, index)
+  }
+
+  #claimInTurns(workerSession: WorkerSession, index: JobIndex, plan: GroupPlan): void {
+    const { localMs } = this.#context.state.clock
+    const ungrouped = index.startable()
+    try {
+      this.#assumeGroupEnds(index, localMs)
+      const suspect = this.#claimSuspect(workerSession, index)
+      if (suspect?.group !== undefined) index.groups.assumeStart(suspect.group, localMs)
+      const round = {
+        localMs,
+        ungrouped,
+        ungroupedCount: index.startableSinceMs <= localMs ? this.#countUngrouped(index) : 0,
+        hasFreeSlot: () => this.#room.free > 0,
+      }
+      for (const startable of plan.turns(round))
+        if (!this.#claimAll(workerSession, startable)) return
+    } finally {
+      ungrouped.return()
+      index.groups.rollBack(localMs)
+    }
+  }
+
+  /** Takes the jobs that end in this transaction off the counts of their groups, if the index counts them. */
+  #assumeGroupEnds(index: JobIndex, localMs: number): void {
+    const { groups } = index
+    for (const claim of this.#context.claims.ended) {
+      const { place, job, workerSession } = claim
+      const known = job.group && jobAt(index.batch(place.batch)?.jobs, place.at)
+      if (job.group === undefined) groups.ungrouped.isBrief = wasBrief(claim)
+      else if (known && isClaimed(known) && known.worker === workerSession.name)
+        if (!this.#runs(place)) groups.assumeEnd(job.group, wasBrief(claim), localMs)
+    }
+  }
+
+  #countUngrouped(index: JobIndex): number {
+    let count = 0
+    index.forEachRunning(({ at, group }, batch) => {
+      if (group === undefined && this.#runs({ batch, at })) count += 1
+    })
+    return count
+  }
+
+  /** Returns true if a job is still claimed after this transaction. */
+  #runs(place: JobPlace): boolean {
+    const job = this.#draft.job(place)
+    return job !== undefined && isClaimed(job)
+  }
+
+  /** Claims one suspect, unless this worker has one. Returns the job that it has tried. */
+  #claimSuspect(workerSession: WorkerSession, index: JobIndex): Job | undefined {
+    if (this.#context.claims.suspectCount > 0) return undefined
+    const suspect = index.suspect ?? index.groups.suspect
+    if (suspect !== undefined)
+      this.#claimAll(workerSession, { ...suspect, jobs: suspect.jobs.slice(0, 1) })
+    return suspect?.jobs[0]
   }
 
   /** Returns false once there is no room for more. */
@@ -272,7 +358,8 @@ export class WorkerPlan implements Plan {
     if (!draft.hasRoomFor(0) || this.#claimedBytes >= maxClaimedBytes) return false
     // The draft may be based on a later state, which the index has not taken.
     if (draft.stored(batch.name)?.mzxid !== batch.mzxid) return true
-    this.#claimedBytes += batch.bytes
+    if (!this.#claimedBatches.has(batch.name)) this.#claimedBytes += batch.bytes
+    this.#claimedBatches.add(batch.name)
     for (const { at } of jobs)
       if (!this.#claim(workerSession, { batch: batch.name, at })) return false
     return this.#room.total > 0
@@ -281,6 +368,8 @@ export class WorkerPlan implements Plan {
   /** Claims jobs in the transaction that adds them, which saves a commit. */
   #claimAdded(workerSession: WorkerSession, index: JobIndex): void {
     const added = [...this.#draft.batches.values()].filter(({ stored }) => stored === undefined)
+    // Jobs with a group wait for their turns, and the others must not overtake them.
+    if (added.some(({ jobs }) => jobs[0]?.group !== undefined)) return
     for (const { name, jobs, data } of added.sort((a, b) => a.priority - b.priority)) {
       const free = jobs.filter(
         (job) => (job.key ?? job.after ?? job.delayMs) === undefined && index.mayRun(name, job),
@@ -302,6 +391,7 @@ export class WorkerPlan implements Plan {
     if (room.total <= 0 || (isPrefetched && !mayBePrefetched(waiting, rules))) return false
     const job = claimed(waiting, workerSession.name, rules)
     draft.put(place, job)
+    this.#groups?.onClaimed(job)
     room.free -= 1
     room.total -= 1
     this.#claimedBytes += job.dataBytes ?? 0

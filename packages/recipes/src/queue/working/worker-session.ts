@@ -11,6 +11,7 @@ import { goneMsOf, parseBatch, type JobBatch } from '../format/job-batch.ts'
 import type { JobPlace } from '../format/layout.ts'
 import type { QueueState } from '../queue-state.ts'
 import { forEachBatch } from '../reading/batches.ts'
+import { readLanes } from '../reading/lanes.ts'
 import { JobIndex } from './job-index.ts'
 import type { LingeringJobs } from './lingering-jobs.ts'
 
@@ -160,6 +161,8 @@ export class WorkerSession {
     let loadedZxid = 0
     const load = async (): Promise<void> => {
       this.index = undefined
+      // The batches must be at least as new as the fences.
+      const lanes = await readLanes(this.session, layout, { signal: this.over.signal })
       const zxid = await this.session.sync()
       const batches: JobBatch[] = []
       const reading = { clock: this.#state.host.sessions.clock, signal: this.over.signal }
@@ -173,12 +176,16 @@ export class WorkerSession {
           (hasHook || job.hook === undefined) && !lingering.holdsBack(batch, job),
         onClaimer: this.#onClaimer,
       })
+      for (const znode of lanes)
+        this.index.groups.lanes.onStored(layout.laneNameAt(znode.path) as string, znode)
       this.#shareBatches()
     }
     await this.#watch(layout.jobs, 'subtree', load, (change) => {
+      if (this.index === undefined) return
       const name = layout.batchAt(change.path)
-      if (name === undefined || this.index === undefined) return
-      if (change.type === 'deleted') this.index.onWatched(name, undefined)
+      if (name === undefined)
+        this.index.groups.lanes.onWatched(layout.laneNameAt(change.path), change)
+      else if (change.type === 'deleted') this.index.onWatched(name, undefined)
       else if (change.zxid > loadedZxid && !this.index.knows(name, change.zxid))
         this.index.onWatched(name, parseBatch(name, change.path, change))
     })

@@ -1,6 +1,7 @@
 /** What the calls of a queue do to a draft. Each change is pure, and runs again after a conflict. */
 import { CoordinationError } from '@conclave/core'
 import type { CheckedJob } from '../arguments.ts'
+import { windowBytes } from '../format/lanes.ts'
 import { formatPlace, parsePlace, type JobPlace } from '../format/layout.ts'
 import {
   holdsId,
@@ -25,6 +26,8 @@ export interface ChangeContext {
   /** Such as `queue mails`. */
   readonly what: string
   readonly maxBytes: number
+  /** True if the queue has a rate for each group. */
+  readonly hasWindows: boolean
   /** The size of the queue before the transaction. */
   readonly bytes: number
   /** Returns the data of a failed job, for a change with `needsData`. */
@@ -136,8 +139,11 @@ function takeOver(draft: Draft, { place, job, state }: Found, terms: JobTerms): 
 }
 
 function fullError(draft: Draft, jobBytes: number, context: ChangeContext): CoordinationError {
-  const { what, bytes, maxBytes } = context
-  const message = `${what} has no room for a job of ${jobBytes} bytes: it holds ${bytes + draft.growth.bytes} bytes, and maxBytes is ${maxBytes}; let the workers catch up, or raise maxBytes. Failed jobs count too: retry them, or call clear({ state: 'failed' })`
+  const { what, bytes, maxBytes, hasWindows } = context
+  const windows = hasWindows
+    ? `. So does each group that has started a job within perGroup.rate.windowMs, with ${windowBytes} bytes`
+    : ''
+  const message = `${what} has no room for a job of ${jobBytes} bytes: it holds ${bytes + draft.growth.bytes} bytes, and maxBytes is ${maxBytes}; let the workers catch up, or raise maxBytes. Failed jobs count too: retry them, or call clear({ state: 'failed' })${windows}`
   return new CoordinationError('LIMIT_EXCEEDED', message)
 }
 
@@ -185,7 +191,7 @@ export function retryJob(id: string): Change<boolean> {
       }
       const data = found?.state === 'failed' ? dataOf(found.place) : undefined
       if (found === undefined || data === undefined) return false
-      const { formerId, key, keepMs, retry } = found.job
+      const { formerId, key, group, keepMs, retry } = found.job
       const holder = formerId === undefined ? undefined : foundAt(draft, draft.holderOf(formerId))
       if (holder?.job.fate !== undefined || (holder?.state ?? 'failed') !== 'failed') return false
       // Its hook may be running.
@@ -193,7 +199,7 @@ export function retryJob(id: string): Change<boolean> {
       const priority = draft.batch(found.place.batch)?.priority ?? 0
       const log = draft.takeLog(found.place)
       draft.put(found.place, discarded({ ...found.job, log: undefined }, 'replaced'))
-      const terms = { id: formerId ?? id, key, keepMs, retry, after, log }
+      const terms = { id: formerId ?? id, key, group, keepMs, retry, after, log }
       draft.add(data, priority, holder ? takeOver(draft, holder, terms) : terms)
       return true
     },
@@ -245,6 +251,17 @@ function deleteEach(draft: Draft, jobs: readonly Job[], deleteAt: (at: number) =
     deleteAt(job.at)
   }
   return { count: jobs.length, isComplete: true }
+}
+
+/** Deletes the window of a group, in a queue that has no worker. */
+export function purgeWindow(name: string): Change<Deleted> {
+  return {
+    bytes: 0,
+    apply(draft) {
+      draft.setWindow(name, true, undefined)
+      return { count: 0, isComplete: true }
+    },
+  }
 }
 
 /** Notes that the only call of `run` has read the result of a job. */

@@ -1,6 +1,7 @@
 /** Counts a writer's conflicts in a row, and says how to go on after them. */
-import { codeOf } from '../../support/error-codes.ts'
+import type { CoordinationError } from '@conclave/core'
 import { isConflict } from '../../support/writes/retry.ts'
+import { parseFence } from '../format/lanes.ts'
 
 /** So many conflicts are retried at once, and in full. */
 const promptCount = 2
@@ -12,6 +13,7 @@ export class Conflicts {
   #count = 0
   #oddCount = 0
   #skipsClaims = false
+  #lastPath: string | undefined
 
   /** The longest wait before the next draft. */
   get backoffMs(): number {
@@ -22,7 +24,11 @@ export class Conflicts {
   isWorthRetry(error: unknown): boolean {
     if (!isConflict(error)) return false
     this.#count += 1
-    this.#oddCount = codeOf(error) === 'BAD_VERSION' ? 0 : this.#oddCount + 1
+    const { code, path } = error as CoordinationError
+    // A lost race for a fence shows as a missing znode, which is another one each time.
+    const hasFenceMoved = path !== this.#lastPath && parseFence(path ?? '') !== undefined
+    this.#lastPath = path
+    this.#oddCount = code === 'BAD_VERSION' || hasFenceMoved ? 0 : this.#oddCount + 1
     this.#skipsClaims = this.#count >= promptCount
     return this.#oddCount <= maxOddCount
   }

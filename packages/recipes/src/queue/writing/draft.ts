@@ -5,6 +5,7 @@
  * Invariant: the znode of an id, and a job's attachments and step log, change only together with the job's batch. So the
  * batch's version guards them all.
  */
+import { laneOf, windowBytes, type Fence } from '../format/lanes.ts'
 import type { Attachment, JobPlace } from '../format/layout.ts'
 import {
   holdsId,
@@ -71,6 +72,9 @@ export class Draft {
   readonly ids = new Map<string, DraftedValue<JobPlace>>()
   readonly attachments = new Map<string, DraftedAttachment>()
   readonly entries = new Map<string, DraftedEntry>()
+  /** The number of the fence that it replaces in each lane, and the texts of the windows by their names. */
+  readonly fences = new Map<number, number>()
+  readonly windows = new Map<string, DraftedValue<string>>()
   /** By how much the queue grows, as `maxBytes` counts it. */
   readonly growth = { jobCount: 0, bytes: 0 }
   /** True if the transaction adds a job. */
@@ -78,8 +82,8 @@ export class Draft {
   /** The next text of the znode `usage`, if it changes. */
   usage: string | undefined
   readonly #basis: DraftBasis
-  /** The new batch that takes the next job of each priority. */
-  readonly #open = new Map<number, DraftedBatch>()
+  /** The new batch that takes the next job of each priority, and lane. */
+  readonly #open = new Map<number | string, DraftedBatch>()
   /** The name of the last new batch with each key. */
   readonly #lastOfKey = new Map<string, string>()
   #txnBytes = 0
@@ -88,6 +92,11 @@ export class Draft {
     this.#basis = basis
     this.nowMs = basis.nowMs
     this.format = basis.format
+  }
+
+  /** True if it has nothing to write. */
+  get isEmpty(): boolean {
+    return this.#txnBytes === 0 && this.usage === undefined
   }
 
   /** Returns true if the transaction can take a change with this much data. An empty one takes any. */
@@ -127,7 +136,7 @@ export class Draft {
 
   /** Adds a job. No other job may hold its id. */
   add(data: Uint8Array, priority: number, terms: JobTerms): JobPlace {
-    const batch = this.#batchFor(data.length, priority, terms.key)
+    const batch = this.#batchFor(data.length, priority, terms)
     const place = { batch: batch.name, at: batch.bytes }
     const job: Job = { at: batch.bytes, size: data.length, ...terms }
     batch.jobs.push(job)
@@ -164,7 +173,8 @@ export class Draft {
     this.growth.jobCount -= 1
     if (batch.jobs.length > 0) return
     this.growth.bytes -= batch.bytes
-    if (this.#open.get(batch.priority) === batch) this.#open.delete(batch.priority)
+    const kind = kindOf(batch.priority, old)
+    if (this.#open.get(kind) === batch) this.#open.delete(kind)
   }
 
   /** Deletes the data znode of a stored batch, which holds `data`. What its jobs still need moves to attachments. */
@@ -217,6 +227,22 @@ export class Draft {
     this.#txnBytes += count * this.#basis.operationBytes
   }
 
+  /** Replaces a fence with the next. If two plans know different ones, the older causes a conflict, as it should. */
+  passFence({ lane, number }: Fence): void {
+    const known = this.fences.get(lane)
+    if (known === undefined) this.#txnBytes += 2 * this.#basis.operationBytes
+    this.fences.set(lane, Math.min(number, known ?? number))
+  }
+
+  /** Writes or deletes the window of a group. */
+  setWindow(name: string, wasStored: boolean, text: string | undefined): void {
+    const known = this.windows.get(name)
+    const existed = known === undefined ? wasStored : known.value !== undefined
+    this.growth.bytes += (Number(text !== undefined) - Number(existed)) * windowBytes
+    if (known === undefined) this.#txnBytes += this.#basis.operationBytes + 3 * (text?.length ?? 0)
+    this.windows.set(name, { wasStored, value: text })
+  }
+
   /** An add that has not read the id may have taken it. Its create then meets a conflict, as it should. */
   #releaseId(id: string, { batch, at }: JobPlace): void {
     const taker = this.ids.get(id)?.value
@@ -239,8 +265,9 @@ export class Draft {
   }
 
   /** The order of a key's jobs is that of their batches, so a job never joins a batch before the last of its key. */
-  #batchFor(dataBytes: number, priority: number, key: string | undefined): DraftedBatch {
-    let batch = this.#open.get(priority)
+  #batchFor(dataBytes: number, priority: number, terms: JobTerms): DraftedBatch {
+    const [{ key }, kind] = [terms, kindOf(priority, terms)]
+    let batch = this.#open.get(kind)
     if (
       batch === undefined ||
       batch.data.length === batchLimits.jobCount ||
@@ -249,7 +276,7 @@ export class Draft {
     ) {
       const name = this.#basis.nameBatch()
       batch = this.#include({ name, stored: undefined, priority, bytes: 0, jobs: [], data: [] })
-      this.#open.set(priority, batch)
+      this.#open.set(kind, batch)
     }
     if (key !== undefined) this.#lastOfKey.set(key, batch.name)
     return batch
@@ -262,6 +289,11 @@ export class Draft {
   }
 }
 
+/** Jobs of one kind can share a batch. */
+function kindOf(priority: number, { group }: JobTerms): number | string {
+  return group === undefined ? priority : `${priority} ${laneOf(group)}`
+}
+
 /** The most that a claim or an end without an error adds to the JSON of a job. */
 const claimBytes = 140
 
@@ -270,6 +302,7 @@ function textBytesOf({
   id = '',
   formerId = '',
   key = '',
+  group = '',
   progress = '',
   error,
   retry,
@@ -279,5 +312,6 @@ function textBytesOf({
   const errorBytes = error === undefined ? 0 : 3 * JSON.stringify(error).length
   const stepBytes = (step ?? log) === undefined ? 0 : 3 * JSON.stringify([step, log]).length
   const rest = stepBytes + (retry === undefined ? 200 : 300)
-  return rest + 6 * (id.length + formerId.length + key.length) + progress.length + errorBytes
+  const nameLength = id.length + formerId.length + key.length + group.length
+  return rest + 6 * nameLength + progress.length + errorBytes
 }

@@ -1,6 +1,7 @@
 /** Turns a draft into the operations of a transaction. */
 import { Buffer } from 'node:buffer'
 import type { Bytes, Stat, Transaction } from '@conclave/core'
+import { fenceName, laneName } from '../format/lanes.ts'
 import { formatPlace, type QueueLayout } from '../format/layout.ts'
 import { formatBatch, type JobBatch } from '../format/job-batch.ts'
 import type { Batches } from '../reading/batches.ts'
@@ -49,6 +50,7 @@ export function addOperations(
     write(txn, layout.attachment(place, kind), wasStored, value)
   for (const { log, index, wasStored, value } of draft.entries.values())
     write(txn, layout.entry(log, index), wasStored, value)
+  addLaneOperations(txn, layout, draft)
 
   return ({ mzxid, mtime }) => {
     const batches: Batches = new Map()
@@ -67,6 +69,18 @@ export function addOperations(
       batches.set(name, jobs.length === 0 ? undefined : batch)
     }
     return batches
+  }
+}
+
+/** The fences come last, so that a watch has reported the rest before them. Each is deleted first, which a quota lets pass. */
+function addLaneOperations(txn: Transaction, layout: QueueLayout, draft: Draft): void {
+  for (const [lane, number] of draft.fences)
+    if (number === 0) txn.create(layout.inLane(laneName(lane)))
+  for (const [name, { wasStored, value }] of draft.windows)
+    write(txn, layout.inLane(name), wasStored, value)
+  for (const [lane, number] of draft.fences) {
+    if (number > 0) txn.delete(layout.inLane(fenceName({ lane, number })))
+    txn.create(layout.inLane(fenceName({ lane, number: number + 1 })))
   }
 }
 

@@ -13,6 +13,7 @@ import type { CheckedJob } from '../arguments.ts'
 import { formatPlace, batchNamer } from '../format/layout.ts'
 import { DropReports } from '../drop-reports.ts'
 import { holdsId, jobAt, jobOverheadBytes, type JobBatch } from '../format/job-batch.ts'
+import { groupRateOf } from '../format/settings.ts'
 import type { QueueState } from '../queue-state.ts'
 import { yieldToEventLoop, type Batches } from '../reading/batches.ts'
 import { Account } from './account.ts'
@@ -112,7 +113,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     this.#evictor.begin(evictable !== undefined)
     const planned = this.#plan(session, calls, readings)
     const { draft } = planned
-    if (draft.batches.size === 0 && draft.usage === undefined) {
+    if (draft.isEmpty) {
       await this.#finish(planned, undefined)
       this.#writelessCount = (this.#writelessCount + 1) % maxPassesWithoutWrite
       if (this.#writelessCount === 0) await yieldToEventLoop(clock)
@@ -234,6 +235,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     const context: ChangeContext = {
       what,
       maxBytes: settings.value.maxBytes,
+      hasWindows: groupRateOf(settings.value.perGroup) !== false,
       bytes: this.#account.bytes,
       dataOf: (place) => readings.data.get(formatPlace(place)),
       makeRoom: (bytes) => this.#evictor.makeRoom(draft, bytes),

@@ -1,5 +1,5 @@
 /** Walks heaps in their order, without a copy. */
-import type { Heap } from '../../support/heap.ts'
+import type { Heap } from './heap.ts'
 
 /** Yields what `next` returns. Each item stays out of its heap until the loop ends. */
 export function* visit<Item>(
