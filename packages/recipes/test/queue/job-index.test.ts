@@ -20,7 +20,7 @@ test('a job that has become due stays startable when the clock is set back', () 
   const stat = { createdMs: 3_600_000, czxid: 1, mzxid: 1, version: 0, textBytes: 0 }
   const jobs = [{ at: 0, size: 1, delayMs: 500 }]
   const batch = { ...stat, name: 'batch', priority: 0, bytes: 1, jobs }
-  const times = { earliestMs: 3_600_000, localMs: 0 }
+  const times = { earliestMs: 3_600_000, latestMs: 0, localMs: 0 }
   const index = new JobIndex(times, [batch], { mayRun: () => true, onClaimer: () => undefined })
   times.earliestMs += 500
   index.advance()
