@@ -61,7 +61,7 @@ test('queues counts the jobs, and lists a queue in trouble first', async () => {
 test('list shows errors as plain text on one line, and only get shows data', async () => {
   const queue = (await service('/listed')).queue('resets')
   await addFailed(queue, 'user\u001b[2J7', 'line one\nline \u001b[31mtwo')
-  await queue.add({ secret }, { id: 'next' })
+  await queue.add({ secret }, { id: 'next', group: 'acme' })
 
   const failed = await queues('list', 'resets', '--state', 'failed')
   expect(failed.out.trimEnd().split('\n')).toHaveLength(2)
@@ -69,7 +69,7 @@ test('list shows errors as plain text on one line, and only get shows data', asy
   expect(failed.out).not.toContain('\u001b')
   for (const format of [[], ['--json']]) {
     const { out } = await queues('list', 'resets', ...format)
-    expect(out).toContain('next')
+    expect(out).toMatch(/next.*acme/)
     expect(out).not.toContain(secret)
   }
   expect(JSON.parse((await queues('get', 'resets', 'next')).out)).toMatchObject({

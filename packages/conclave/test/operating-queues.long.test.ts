@@ -64,7 +64,9 @@ test('a backlog is unattended after a minute without a worker, unless its queue 
 test('the counts are metrics in prom-client and OpenTelemetry', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await shop(group)
-  await app.queue('mails/out').addAll([{ data: 1 }, { data: 2 }, { data: 3, delayMs: 1e9 }])
+  await app
+    .queue('mails/out')
+    .addAll([0, 0, 1e9].map((delayMs) => ({ data: 1, group: 'acme', delayMs })))
   await group.advance(90_000)
   const registry = new Registry()
   register(app, registry)
@@ -81,6 +83,7 @@ test('the counts are metrics in prom-client and OpenTelemetry', async () => {
     Object.fromEntries(Array.from(samples, ([, name, value]) => [name, Number(value)])),
   ).toEqual({
     ...{ jobs_waiting: 2, jobs_delayed: 1, jobs_running: 0, jobs_failed: 0, workers: 0, paused: 0 },
+    ...{ groups_waiting: 1, groups_largest: 2 },
     oldest_waiting_seconds: expect.closeTo(90, -1) as number,
     size_bytes: (await app.queue('mails/out').counts()).bytes,
     limit_bytes: 64 * 2 ** 20,
@@ -108,6 +111,22 @@ test("no page of the dashboard's tree shows the data of a job", async () => {
     expect(page).toMatch(/Waiting jobs|Counting the jobs/)
     expect(page).not.toContain('the-reset-token')
   }
+})
+
+test("the dashboard's page of a queue shows the groups of its jobs, as text", async () => {
+  await using group = await ensemble({ peers: 1 })
+  await using app = await shop(group)
+  await app
+    .queue('mails/out')
+    .addAll(['<b>', '<b>', 'acme'].map((one) => ({ data: 1, group: one })))
+  const pages = dashboard(group.peer(1), { authorize: () => true })
+
+  const address = `http://localhost/?znode=${encodeURIComponent(path)}`
+  const page = await (await pages.fetch(new Request(address))).text()
+
+  expect(page).toContain('groups that wait: 2, the largest with 2')
+  expect(page).toMatch(/<small>group .*acme/)
+  expect(page).not.toContain('<b>')
 })
 
 test('the dashboard does not remove a job that has left the state in which it was shown', async () => {

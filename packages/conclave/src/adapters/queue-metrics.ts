@@ -34,6 +34,18 @@ export const queueGauges: AppGauges<QueueState> = {
       'Time for which the oldest waiting job has been due, or 0.',
       ({ oldestWaitingMs = 0 }) => oldestWaitingMs / 1_000,
     ),
+    gauge(
+      'groups.waiting',
+      '{group}',
+      'Groups that have a waiting job.',
+      (one) => one.waitingGroups,
+    ),
+    gauge(
+      'groups.largest',
+      '{job}',
+      'Waiting jobs of the group that has the most.',
+      (one) => one.largestGroup,
+    ),
     gauge('workers', '{process}', 'Processes that work on the queue.', ({ workers }) => workers),
     gauge('paused', '', '1 while the queue is paused.', ({ isPaused }) => Number(isPaused)),
     gauge('size', 'By', 'Size of the jobs, as maxBytes counts it.', ({ bytes }) => bytes),

@@ -54,11 +54,13 @@ export class QueueWorkers {
         instance,
         key,
       ) as WorkerMetadata
-      const { maxBytes, maxRunning, rate, keep, ...workerOptions } = options
+      const { maxBytes, maxRunning, rate, perGroup, keep, ...workerOptions } = options
       // Call through the instance, so that other decorators run too.
       const run = (job: QueueJob): unknown =>
         (Reflect.get(instance, key) as (job: QueueJob) => unknown).call(instance, job)
-      this.#app.queue(queue, { maxBytes, maxRunning, rate, keep }).work(run, workerOptions)
+      this.#app
+        .queue(queue, { maxBytes, maxRunning, rate, perGroup, keep })
+        .work(run, workerOptions)
     }
   }
 }

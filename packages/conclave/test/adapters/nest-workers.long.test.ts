@@ -75,6 +75,29 @@ test('the options of the worker and of the queue apply, and so does an outer dec
   await nest.close()
 })
 
+test('perGroup applies, and the method gets the group of its job', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const started: unknown[] = []
+  class Syncer {
+    @QueueWorker('sync', { perGroup: { maxRunning: 1 } })
+    sync(job: QueueJob): Promise<void> {
+      started.push(job.group)
+      return group.clock.sleep(1_000, job.signal)
+    }
+  }
+  const nest = await startNest(group, [Syncer])
+
+  await nest
+    .get(App)
+    .queue('sync')
+    .addAll(['a', 'a', 'b'].map((one) => ({ data: 1, group: one })))
+  await group.advance(500)
+
+  expect(started.toSorted()).toEqual(['a', 'b'])
+  await group.advance(2_000)
+  await nest.close()
+})
+
 test.each([
   [15_000, 'finished'],
   [60_000, 'aborted'],

@@ -1,5 +1,6 @@
 /** Recipes in sessions of `connect`: on a port of ours, and on Apache ZooKeeper. With real sockets and real time. */
 import { once } from 'node:events'
+import { setTimeout } from 'node:timers/promises'
 import { join, type App, type JoinSource, type Owner } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 
@@ -65,6 +66,30 @@ export function wireSuite(name: string, servers: () => JoinSource | Promise<Join
       await (await apps[1].session()).close()
       const large = ['a', 'b', 'c'].map((letter) => queue.run(letter.repeat(524_000)))
       expect(await Promise.all(large)).toEqual([524_000, 524_000, 524_000])
+      await Promise.all(apps.map((app) => app.close()))
+    })
+
+    test('the groups of a queue keep their limits in two processes, and leave no window', async () => {
+      const address = await servers()
+      const errors: unknown[] = []
+      const options = { onError: (error: unknown) => errors.push(error) }
+      const apps = await Promise.all([0, 1].map(() => join(address, '/tenants', options)))
+      const perGroup = { maxRunning: 2, rate: { limit: 8, windowMs: 200 } }
+      const queues = apps.map((app) => app.queue<number>('sync', { perGroup }))
+      // One batch for each job, so that only the fences make the workers conflict.
+      for (let at = 0; at < 40; at += 1) await queues[0]!.add(at % 2, { group: `a/${at % 2}` })
+      const [running, seen] = [[0, 0], [] as number[]]
+      const work = async ({ data }: { data: number }): Promise<void> => {
+        seen.push((running[data]! += 1))
+        await setTimeout(10)
+        running[data]! -= 1
+      }
+      const workers = queues.map((queue) => queue.work(work, { concurrency: 3 }))
+      await expect.poll(() => queues[0]!.counts(), { timeout: 60_000 }).toMatchObject({ bytes: 0 })
+      expect([seen.length, Math.max(...seen), errors]).toEqual([40, 2, []])
+
+      await Promise.all(workers.map((worker) => worker.stop()))
+      expect(await queues[1]!.delete()).toBe(true)
       await Promise.all(apps.map((app) => app.close()))
     })
 

@@ -216,6 +216,10 @@ export interface QueueCounts {
   readonly done: number
   /** For how long the oldest waiting job has been due, in ms; `undefined` if none is waiting. */
   readonly oldestWaitingMs: number | undefined
+  /** The number of groups that have a waiting job. */
+  readonly waitingGroups: number
+  /** The number of waiting jobs of the group that has the most; 0 if there is none. */
+  readonly largestGroup: number
   /** True from `pause()` until `resume()`. */
   readonly isPaused: boolean
   /** The number of processes that work on the queue. */

@@ -138,7 +138,9 @@ async function listJobs(invocation: QueuesInvocation, path: string): Promise<und
   do {
     const { jobs, next } = await queue.list({ ...limits, state, after, limit: jobsPerPage })
     const heading =
-      after === undefined ? ['ID', 'STATE', 'ATTEMPTS', 'ADDED', 'DUE', 'KEY', 'ERROR'] : undefined
+      after === undefined
+        ? ['ID', 'STATE', 'ATTEMPTS', 'ADDED', 'DUE', 'KEY', 'GROUP', 'ERROR']
+        : undefined
     if (isJson) await screen.write(jobs.map(lineOfJob).join(''))
     else if (jobs.length > 0) await screen.write(tableOf(jobs.map(rowOfJob), heading))
     else if (after === undefined) screen.note(state === undefined ? 'no jobs' : `no ${state} jobs`)
@@ -157,12 +159,13 @@ function rowOfJob({
   addedAt,
   dueAt,
   key,
+  group,
   error,
   onFailed,
 }: ListedJob): readonly string[] {
   const [added, due] = [timeText(addedAt.getTime()), timeText(dueAt?.getTime())]
   const shown = onFailed === undefined ? state : `${state}, onFailed ${onFailed}`
-  return [id, shown, String(attempts), added, due, key ?? '-', errorText(error)]
+  return [id, shown, String(attempts), added, due, key ?? '-', group ?? '-', errorText(error)]
 }
 
 async function get(invocation: QueuesInvocation, path: string): Promise<number | undefined> {

@@ -83,7 +83,7 @@ export class QueuePages {
 }
 
 function queuePage({ queue, state, page }: Reading, { query, isWritable }: JobQuery): Markup {
-  const { path, name, group, isPaused, oldestWaitingMs } = queue
+  const { path, name, group, isPaused, oldestWaitingMs, waitingGroups, largestGroup } = queue
   const tabs = states.map((one) => {
     const words = `${number(queue[one])} ${one}`
     return one === state
@@ -101,6 +101,7 @@ function queuePage({ queue, state, page }: Reading, { query, isWritable }: JobQu
       <p class="facts">
         ${conditionBadge(queue)} <span>${capacity(queue)}</span>
         ${oldestWaitingMs !== undefined && html`<span>the oldest job has waited for ${duration(oldestWaitingMs)}</span>`}
+        ${waitingGroups > 0 && html`<span>groups that wait: ${number(waitingGroups)}, the largest with ${number(largestGroup)}</span>`}
       </p>
       <nav class="facts" aria-label="Jobs by state">${tabs}</nav>
       ${isWritable && html`<div class="buttons">${pause}</div>`}
@@ -119,10 +120,13 @@ function queuePage({ queue, state, page }: Reading, { query, isWritable }: JobQu
 /** With `writablePath`, each job gets its buttons. */
 function jobTable(jobs: readonly ListedJob[], writablePath: string | undefined): Markup {
   const rows = jobs.map((job) => {
-    const { id, key, attempts, addedAt, error, onFailed } = job
+    const { id, key, group, attempts, addedAt, error, onFailed } = job
     const hook = onFailed && html` <small>onFailed ${onFailed}</small>`
     return html`<tr>
-      <td>${named(id)} ${key !== undefined && html`<small>key ${named(key)}</small>`}</td>
+      <td>
+        ${named(id)} ${key !== undefined && html`<small>key ${named(key)}</small>`}
+        ${group !== undefined && html`<small>group ${named(group)}</small>`}
+      </td>
       ${cell('Added', [moment(addedAt.getTime(), 'seconds'), laterTime(job)])}
       ${cell('Attempts', [attempts, error && html` <small class="bad">${errorText(error)}</small>`, hook])}
       ${writablePath !== undefined && html`<td>${jobButtons(job, writablePath)}</td>`}

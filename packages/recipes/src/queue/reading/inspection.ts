@@ -50,6 +50,7 @@ export async function countJobsBy(
     : defaultSettings
   const counts = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 }
   let [bytes, oldestMs] = [0, Infinity]
+  const byGroup = new Map<string, number>()
   if (isSetUp(root)) {
     bytes = await measureWindows(source, layout, { signal })
     await forEachBatch(source, layout, { clock, signal }, (batch) => {
@@ -58,11 +59,15 @@ export async function countJobsBy(
         const state = stateOf(job, batch.createdMs, nowMs)
         bytes += weightOf(job)
         if (state !== undefined) counts[state] += 1
-        if (state === 'waiting') oldestMs = Math.min(oldestMs, dueMsOf(job, batch.createdMs))
+        if (state !== 'waiting') continue
+        oldestMs = Math.min(oldestMs, dueMsOf(job, batch.createdMs))
+        if (job.group !== undefined) byGroup.set(job.group, (byGroup.get(job.group) ?? 0) + 1)
       }
     })
   }
   const workers = (await source.exists(layout.workers, { signal }))?.numChildren ?? 0
   const oldestWaitingMs = counts.waiting === 0 ? undefined : Math.max(0, nowMs - oldestMs)
-  return { ...counts, oldestWaitingMs, isPaused, workers, bytes, maxBytes }
+  const largestGroup = byGroup.values().reduce((most, count) => Math.max(most, count), 0)
+  const groups = { waitingGroups: byGroup.size, largestGroup }
+  return { ...counts, oldestWaitingMs, ...groups, isPaused, workers, bytes, maxBytes }
 }
