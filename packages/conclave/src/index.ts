@@ -13,6 +13,7 @@ export { isWaitTimeout } from '@conclave/recipes'
 export type {
   AcquireCall,
   AddAllError,
+  AddCall,
   AddedJob,
   AddOptions,
   App,
@@ -106,6 +107,8 @@ export type {
   SessionWork,
   SharedMap,
   SizeLimits,
+  SqlMethod,
+  SqlTransaction,
   StoredJob,
   StoredPlan,
   StoreState,

@@ -125,9 +125,11 @@ export type { StoreState } from './overview/stores.ts'
 export { SaveWait } from './support/calls/save-wait.ts'
 export { warnOfError } from './support/application-callbacks.ts'
 export type { Queue } from './app/queues.ts'
+export type { Insertion, OutboxRow, OutboxTable, Survey } from './queue/outbox/outbox-table.ts'
 export { openQueue } from './queue/calls/open-queue.ts'
 export type {
   AddAllError,
+  AddCall,
   AddedJob,
   AddOptions,
   ClearOptions,
@@ -150,4 +152,6 @@ export type {
   WaitForOptions,
   WaitForResult,
   WorkerOptions,
+  SqlMethod,
+  SqlTransaction,
 } from './queue/types.ts'

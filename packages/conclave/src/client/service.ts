@@ -5,7 +5,7 @@ import type { RelayAccess } from '@conclave/net'
 import { badOption } from '@conclave/runtime'
 import type { FoundServer } from '@conclave/zookeeper'
 import type { AddressSource } from '../options/discovery-options.ts'
-import { resolveOptions, type PeerOptions } from '../options/options.ts'
+import { databaseOf, resolveOptions, type PeerOptions } from '../options/options.ts'
 import { clientLimitsOf } from '../options/raised-limits.ts'
 import { openArchive } from '../archive/open-archive.ts'
 import type { Host } from '../peer/host.ts'
@@ -17,7 +17,7 @@ import { serviceRelayAccess } from './relay-search.ts'
 import { ReplicaSearch, type SearchOptions } from './replica-search.ts'
 import { watchForSuccessor } from './successor-watch.ts'
 
-export class Service implements FoundService, Pick<Host, 'identity' | 'relayAccess'> {
+export class Service implements FoundService, Pick<Host, 'identity' | 'relayAccess' | 'database'> {
   readonly identity: unknown
   readonly #options: PeerOptions & SearchOptions
   readonly #known: KnownReplicas
@@ -48,6 +48,10 @@ export class Service implements FoundService, Pick<Host, 'identity' | 'relayAcce
 
   get knowsOthers(): boolean {
     return this.#known.replicaCount > 1
+  }
+
+  get database(): Host['database'] {
+    return databaseOf(this.#options)
   }
 
   get relayAccess(): RelayAccess {

@@ -35,7 +35,7 @@ import {
 import type { Service } from '../client/service.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
-import { hostOf } from '../peer/host.ts'
+import { hostOf, type Host } from '../peer/host.ts'
 import { refuseAborted } from '../platform/cancellation.ts'
 import { defaultAclOf, withDefaultAcl } from '../session/default-acl.ts'
 import { connect } from '../session/remote/connect.ts'
@@ -184,6 +184,7 @@ async function start(
       peer: undefined,
       source: service.identity,
       findRelay: () => relayOf(service, path),
+      openOutbox: outboxOf(service, path),
     })
   }
   const begunMs = machineClock.nowMs()
@@ -239,7 +240,18 @@ function joinWith(
     owned,
     source: host?.identity ?? source,
     findRelay: () => (reached === undefined ? undefined : relayOf(reached, path)),
+    openOutbox: outboxOf(host, path),
   })
+}
+
+/** Imports lazily, so that a service without `tx` loads no driver in the application's thread. */
+function outboxOf(host: Pick<Host, 'database'> | undefined, path: string): Origin['openOutbox'] {
+  const database = host?.database
+  if (database === undefined) return undefined
+  return async () => {
+    const { PostgresOutbox } = await import('../archive/postgres/outbox/postgres-outbox.ts')
+    return new PostgresOutbox(database, path)
+  }
 }
 
 function joinThrough(

@@ -22,6 +22,7 @@ import {
   type Bag,
 } from '@conclave/runtime'
 import type { ArchiveLocation } from '../archive/url/archive-options.ts'
+import type { PostgresTable } from '../archive/url/postgres-options.ts'
 import type { AskPassword, DatabaseLogin } from '../archive/url/database-password.ts'
 import { isPostgresUrl } from '../archive/url/postgres-url.ts'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
@@ -268,6 +269,12 @@ function withPassword(options: PeerOptions, given: unknown): PeerOptions {
 /** Returns the option `databasePassword`, if a database uses it. */
 export function askPasswordOf({ archive }: PeerOptions): AskPassword | undefined {
   return archive?.place.type === 'postgres' ? archive.place.login.askPassword : undefined
+}
+
+/** Returns the table that the option `ensemble` names, if that is a database's URL. */
+export function databaseOf({ discovery }: PeerOptions): PostgresTable | undefined {
+  const place = discovery?.source.type === 'registry' ? discovery.source.location.place : undefined
+  return place?.type === 'postgres' ? place : undefined
 }
 
 /** Checks `id` and `ensemble`, and the options of the network that they need. */

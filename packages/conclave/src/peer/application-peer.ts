@@ -5,7 +5,7 @@
 import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
 import type { RelayAccess } from '@conclave/net'
 import { realClock, machineClock, type Clock } from '@conclave/runtime'
-import { resolveCall, type PeerOptions } from '../options/options.ts'
+import { databaseOf, resolveCall, type PeerOptions } from '../options/options.ts'
 import type { SessionOptions } from '../options/session-options.ts'
 import type { RenewedCertificates } from '../options/tls-options.ts'
 import { splitWait, type WaitOptions } from '../options/wait-options.ts'
@@ -70,6 +70,10 @@ export class ApplicationPeer implements Peer, Host {
   /** For the sessions of `share()`, which read from a peer in their process without its socket. */
   get readHost(): ReadHost {
     return this.#backend.readHost
+  }
+
+  get database(): Host['database'] {
+    return databaseOf(this.#options)
   }
 
   get lacksEnsemble(): boolean {

@@ -2,6 +2,7 @@
 import { env } from 'node:process'
 import type { RelayAccess } from '@conclave/net'
 import type { SessionHost } from '@conclave/recipes'
+import type { PostgresTable } from '../archive/url/postgres-options.ts'
 import type { Peer } from './api/peer.ts'
 import type { SharedPeer } from './api/shared-peer.ts'
 import type { InspectedPeer } from './monitoring/inspection.ts'
@@ -12,6 +13,8 @@ export interface Host extends SessionHost, InspectedPeer, Pick<Peer, 'ready'> {
   readonly hostKind: 'opened' | 'shared' | 'simulated'
   /** True for a peer that was started without `ensemble`, and for that of a test. */
   readonly lacksEnsemble: boolean
+  /** The table that is its ensemble, if that is in PostgreSQL. */
+  readonly database?: PostgresTable | undefined
   /** Equal for all handles of one peer, also when a program is evaluated again. */
   readonly identity: unknown
   /** The way to the peer's relay, for direct channels. */

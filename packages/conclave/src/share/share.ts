@@ -24,6 +24,7 @@ import {
 } from '@conclave/runtime'
 import { resolveForOpening } from '../open.ts'
 import {
+  databaseOf,
   hasDeparture,
   resolveCall,
   type OpenOptions,
@@ -167,6 +168,10 @@ class SharedPeerHandle implements SharedPeer, Host {
 
   get hostedPeer(): Peer | undefined {
     return this.#keeper.peer
+  }
+
+  get database(): Host['database'] {
+    return databaseOf(this.#options)
   }
 
   get lacksEnsemble(): boolean {

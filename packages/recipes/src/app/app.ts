@@ -43,6 +43,7 @@ import { FoundStores, type StoreState } from '../overview/stores.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
 import { QueueLinks } from '../queue/calls/queue-link.ts'
+import type { OpenOutboxTable } from '../queue/outbox/outbox-table.ts'
 import type { QueueLimits } from '../queue/types.ts'
 import { link, orAborted } from '../support/abort-signals.ts'
 import { attempt } from '../support/ownership/attempt.ts'
@@ -108,8 +109,8 @@ export interface AppHealth {
   /** Why the last attempt to open a session failed; `undefined` if it did not. */
   readonly error: unknown
   /**
-   * The running tasks, such as those of `lead`. Also lists locks that are stuck, maps and limiters that are full, and
-   * `member` if the others cannot see this process.
+   * The running tasks, such as those of `lead`. Also lists locks that are stuck, maps and limiters that are full,
+   * committed jobs that cannot leave the outbox, and `member` if the others cannot see this process.
    */
   readonly works: readonly WorkHealth[]
 }
@@ -123,6 +124,8 @@ export interface AppPeer<Peer> {
   readonly source?: unknown
   /** @internal Returns the relay for direct channels, if the source has one. */
   readonly findRelay?: () => RelayPlace | undefined
+  /** @internal Set if the ensemble is in a database, whose transactions can then add jobs. */
+  readonly openOutbox?: OpenOutboxTable | undefined
 }
 
 /**
@@ -722,8 +725,12 @@ export class App<Peer = any> implements AsyncDisposable {
     const sessions = this.#reconnecting
     const path = this.#pathOf('queues', name)
     const { lastSample } = this.#tables.context
-    this.#queues ??= new QueueLinks({ sessions, lastSample, onError: sessions.onError })
-    return queueOf(sessions, this.#queues.of(name, path), name, options)
+    const { openOutbox: open } = this.#host
+    this.#queues ??= new QueueLinks(
+      { sessions, lastSample, onError: sessions.onError },
+      open && { open, appPath: this.path, pathOf: (queue) => this.#pathOf('queues', queue) },
+    )
+    return queueOf(sessions, this.#queues.of(name, path), this.#queues.outbox, options)
   }
 
   /**
@@ -787,8 +794,8 @@ export class App<Peer = any> implements AsyncDisposable {
     const works = this.#reconnecting.works.filter(
       (one) => one.name !== membershipTask || one.state === 'failed',
     )
-    for (const full of this.#tables.full)
-      works.push({ ...full, state: 'running', problem: 'failing' })
+    for (const hindered of [...this.#tables.full, ...(this.#queues?.outbox?.obstacles ?? [])])
+      works.push({ ...hindered, state: 'running', problem: 'failing' })
     const opened = currentSession?.state === 'connected' || currentSession?.state === 'suspended'
     const state = isClosing ? 'closed' : opened ? currentSession.state : 'opening'
     const ok = state === 'connected' && works.every((work) => work.state !== 'failed')

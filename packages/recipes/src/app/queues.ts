@@ -1,11 +1,14 @@
 /** Implements `App.queue`. queue/ has the recipe; this file ties its worker to the app's sessions and shutdown. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { checkLimits, checkWorkerOptions } from '../queue/arguments.ts'
+import { withOutbox } from '../queue/calls/outbox-control.ts'
 import { Producer } from '../queue/calls/producer.ts'
 import { controlOf } from '../queue/calls/queue-control.ts'
 import type { QueueLink } from '../queue/calls/queue-link.ts'
 import { idOf } from '../queue/format/job-batch.ts'
+import type { Outbox } from '../queue/outbox/outbox.ts'
 import type {
+  AddCall,
   AddedJob,
   AddOptions,
   NewJob,
@@ -33,19 +36,20 @@ export interface Queue<Data = unknown, Result = unknown> extends QueueControl<Da
   /**
    * Stores a job. `data` is a value that a map can hold, of at most 512 KiB. Rejects with `LIMIT_EXCEEDED` if the queue
    * or the replicas' memory is full, and with `TIMEOUT` after 10 s without an answer. If the error's outcome is
-   * `unknown`, the job may be stored: only a call with an `id` is safe to repeat.
+   * `unknown`, the job may be stored: only a call with an `id` is safe to repeat. With `tx`, the job commits with that SQL
+   * transaction; roll it back if the call rejects.
    */
   add(data: Data, options?: AddOptions): Promise<AddedJob>
   /**
    * Stores jobs in their order, in as few writes as possible. If one of them is invalid, none is added. Rejects with an
-   * `AddAllError`, which says which jobs are stored.
+   * `AddAllError`, which says which jobs are stored. With `tx`, an error of the SQL driver passes unchanged.
    */
-  addAll(jobs: readonly NewJob<Data>[], call?: Call): Promise<AddedJob[]>
+  addAll(jobs: readonly NewJob<Data>[], call?: AddCall): Promise<AddedJob[]>
   /**
    * Adds a job, and waits for its result, through all retries. Rejects with `JOB_FAILED` if the job fails, and with
    * `NO_NODE` if it is removed. `signal` and `timeoutMs` end the wait, and not the job.
    */
-  run(data: Data, options?: AddOptions): Promise<Result>
+  run(data: Data, options?: Omit<AddOptions, 'tx'>): Promise<Result>
   /**
    * Runs `fn` for the queue's jobs, until the app closes. A job is done when `fn` returns, and is retried when it
    * throws. An app has one worker for a queue. `stop()` gives the running jobs 20 s, and then aborts their signals.
@@ -60,14 +64,15 @@ export interface Queue<Data = unknown, Result = unknown> extends QueueControl<Da
 export function queueOf<Data, Result>(
   reconnecting: ReconnectingSession,
   link: QueueLink,
-  name: string,
+  outbox: Outbox | undefined,
   options: QueueLimits | undefined,
 ): Queue<Data, Result> {
   link.state.give(checkLimits(options, link.state.what))
-  const producer = new Producer(link)
+  const producer = new Producer(link, outbox)
+  const control = controlOf<Data, Result>(link)
   return {
-    name,
-    ...controlOf(link),
+    name: link.state.name,
+    ...(outbox === undefined ? control : withOutbox(control, outbox, link.state)),
     add: (...given) => producer.add(...given),
     addAll: (jobs, call) => producer.addAll(jobs, call),
     run: (data, given) => producer.run(data, given) as Promise<Result>,

@@ -52,6 +52,7 @@ export interface Versioned<Value> {
 }
 
 export class QueueState {
+  readonly name: string
   /** Such as `queue mails`. */
   readonly what: string
   readonly host: QueueHost
@@ -75,6 +76,7 @@ export class QueueState {
 
   constructor(host: QueueHost, name: string, path: string) {
     const { clock, entropy } = host.sessions
+    this.name = name
     this.what = `queue ${name}`
     this.host = host
     this.timers = withRealTimers(clock)

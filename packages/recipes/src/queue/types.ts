@@ -21,7 +21,7 @@ export interface QueueRetryOptions extends RetryOptions {
 }
 
 /** Options of one job, and of the call that adds it. */
-export interface AddOptions extends Call {
+export interface AddOptions extends AddCall {
   /**
    * Names the job, in at most 200 bytes. Nothing is added while a job with this id is waiting, delayed, running or
    * kept. A failed job gives up its id, and is then listed under a generated one. Default: a generated id.
@@ -52,8 +52,32 @@ export interface AddOptions extends Call {
   readonly keepMs?: number | undefined
 }
 
+/**
+ * An open transaction of pg, Kysely, Drizzle, Prisma, TypeORM, Knex or Postgres.js, or a function that runs one statement in
+ * a transaction, and returns the driver's result.
+ */
+export type SqlTransaction =
+  | ((sql: string) => unknown)
+  | { readonly query: SqlMethod }
+  | { readonly execute: SqlMethod }
+  | { readonly executeQuery: SqlMethod }
+  | { readonly $queryRawUnsafe: SqlMethod }
+  | { readonly unsafe: SqlMethod }
+
+/** A method by which a library runs SQL. */
+export type SqlMethod = (...given: never[]) => unknown
+
+/** Options of a call of `add` or `addAll`. */
+export interface AddCall extends Call {
+  /**
+   * The SQL transaction with which the jobs commit or roll back. It must be on the PostgreSQL database that is the `ensemble`.
+   * `id`, `replace` and `delayMs` then apply after the commit. Default: the jobs are stored at once.
+   */
+  readonly tx?: SqlTransaction | undefined
+}
+
 /** One job for `addAll`. */
-export interface NewJob<Data = unknown> extends Omit<AddOptions, keyof Call> {
+export interface NewJob<Data = unknown> extends Omit<AddOptions, keyof AddCall> {
   /** What the worker's function gets. */
   readonly data: Data
 }
@@ -62,7 +86,7 @@ export interface NewJob<Data = unknown> extends Omit<AddOptions, keyof Call> {
 export interface AddedJob {
   /** The id that was given, or a generated one. */
   readonly id: string
-  /** False if a job with this id was there already, even if `replace` has taken its place. */
+  /** False if a job with this id was there already, even if `replace` has taken its place. With `tx` that is not known yet, and it is true. */
   readonly isNew: boolean
 }
 

@@ -3,7 +3,7 @@ import { messageOf } from '@conclave/core/internal'
 import { StorageFullError } from '@conclave/storage'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { failure } from '../sdk/failure.ts'
-import { sqlName, statementsFor } from './postgres-statements.ts'
+import { sqlName } from './postgres-statements.ts'
 
 /** The source of the password has failed. The message has its own advice. */
 export class NoPassword extends Error {}
@@ -44,9 +44,13 @@ export function postgresFailure(error: unknown, place: PostgresTable, isCreating
 }
 
 /** Says how to create a table that these publications would include. */
-export function adviceOnPublications(names: readonly string[], place: PostgresTable): string {
+export function adviceOnPublications(
+  names: readonly string[],
+  place: PostgresTable,
+  creation: string,
+): string {
   const { login, schema, table } = place
-  const statement = statementsFor(place).createTable.replace(/\s+/g, ' ')
+  const statement = creation.replace(/\s+/g, ' ')
   return `the table ${schema}.${table} was not created, because the publication ${names.join(', ')} would include it, and a subscriber that lacks it would stop applying all changes. Run this on every subscriber, and then in this database as ${sqlName(login.user)}: \`${statement}\``
 }
 

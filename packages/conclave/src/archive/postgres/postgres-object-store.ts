@@ -12,13 +12,8 @@ import {
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { loadSdk } from '../sdk/load-sdk.ts'
 import { unblocked } from './postgres-blockers.ts'
-import {
-  adviceOnPublications,
-  isLostCreation,
-  isMissingTable,
-  isSerializationFailure,
-  postgresFailure,
-} from './postgres-errors.ts'
+import { createTable, refusePublished } from './postgres-creation.ts'
+import { isMissingTable, isSerializationFailure, postgresFailure } from './postgres-errors.ts'
 import { PostgresHosts } from './postgres-hosts.ts'
 import { PostgresLane } from './postgres-lane.ts'
 import { PostgresPasswords } from './postgres-passwords.ts'
@@ -181,21 +176,10 @@ export class PostgresObjectStore implements ObjectStore {
   }
 
   async #createTable(lane: PostgresLane, signal: AbortSignal | undefined): Promise<void> {
+    const creation = { place: this.#table, statement: this.#statements.createTable }
     // Subscribers keep a table that was dropped here, and a running service must upload its data again.
-    if (!this.#hasSeenTable) await this.#refusePublished(lane, signal)
-    try {
-      await lane.query(this.#statements.createTable, [], signal)
-    } catch (error) {
-      if (!isLostCreation(error)) throw postgresFailure(error, this.#table, true)
-    }
-  }
-
-  /** Throws if a new table would be published. Only the operator can know that all subscribers have it. */
-  async #refusePublished(lane: PostgresLane, signal: AbortSignal | undefined): Promise<void> {
-    // A role that may not read the catalog can still create the table.
-    const found = await lane.query(this.#statements.publications, [], signal).catch(() => [])
-    const names = found.map((row) => row['pubname'] ?? '')
-    if (names.length > 0) throw new Error(adviceOnPublications(names, this.#table))
+    if (!this.#hasSeenTable) await refusePublished(lane, creation, signal)
+    await createTable(lane, creation, signal)
   }
 }
 

@@ -43,6 +43,11 @@ export type Statement = string | NamedStatement
 
 export const applicationName = 'conclave'
 
+/** The run of the server, and the database. A copy from a template can take over the name of its database, but not the oid. */
+export const databaseOrigin = `concat_ws('-',
+    (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,
+    (SELECT oid FROM pg_database WHERE datname = current_database()))`
+
 const columns =
   'prefix text COLLATE "C", key text COLLATE "C", id text NOT NULL, origin text NOT NULL, bytes bytea NOT NULL, PRIMARY KEY (prefix, key)'
 const atKey = 'prefix = $1 AND key = $2'
@@ -64,13 +69,9 @@ function putFencedIn(table: string, version: string): NamedStatement {
 
 export function statementsFor({ schema, table }: PostgresTable): Statements {
   const name = `${sqlName(schema)}.${sqlName(table)}`
-  // A copy from a template can take over the name of its database, but not the oid.
-  const place = `concat_ws('-',
-    (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,
-    (SELECT oid FROM pg_database WHERE datname = current_database()))`
-  const origin = `concat_ws('-', ${place}, pg_relation_filenode('${name}'))`
+  const origin = `concat_ws('-', ${databaseOrigin}, pg_relation_filenode('${name}'))`
   const version = `id || '@' || ${origin}`
-  const isRewritten = `starts_with(origin, ${place} || '-') AND split_part(id, '.', 2) = xmin::text`
+  const isRewritten = `starts_with(origin, ${databaseOrigin} || '-') AND split_part(id, '.', 2) = xmin::text`
   const inherited = `origin <> ${origin} AND NOT (${isRewritten}) AS inherited`
   const swappedId = `$3::text || '.' || txid_current() % 4294967296`
   const insert = (id: string): string =>

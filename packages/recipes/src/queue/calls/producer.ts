@@ -2,6 +2,7 @@
 import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf, showType } from '@conclave/core/internal'
 import {
+  badSecretOption,
   callKeys,
   checkCallOptions,
   isRecord,
@@ -13,16 +14,26 @@ import type { Destination } from '../../support/encoding/plain-data.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { orAborted } from '../../support/abort-signals.ts'
 import { checkJob, destinationOf, jobKeys, type CheckedJob } from '../arguments.ts'
+import type { Outbox } from '../outbox/outbox.ts'
 import { readIn } from './queue-control.ts'
 import type { QueueLink } from './queue-link.ts'
 import { resultOf } from './result.ts'
-import type { AddAllError, AddedJob, AddOptions, NewJob } from '../types.ts'
+import type {
+  AddAllError,
+  AddCall,
+  AddedJob,
+  AddOptions,
+  NewJob,
+  SqlTransaction,
+} from '../types.ts'
 import { refuseBullMqOptions, refuseJobName } from '../bullmq-habits.ts'
 import { addJobs, releaseResult, type PlacedJob } from '../writing/changes.ts'
 import { transactionLimits } from '../writing/writer.ts'
 import { asPendingWrite, housekeeping } from '../../support/calls/binding.ts'
 
-const addKeys = [...jobKeys, ...callKeys]
+const runKeys = [...jobKeys, ...callKeys]
+const addKeys = [...runKeys, 'tx']
+const addAllKeys = [...callKeys, 'tx']
 const newJobKeys = ['data', ...jobKeys]
 const noOptions: AddOptions = {}
 /** From this size on, a result that `run` has returned is worth a write that deletes it at once. */
@@ -30,12 +41,15 @@ const largeResultBytes = 8_192
 
 export class Producer {
   readonly #link: QueueLink
+  readonly #outbox: Outbox | undefined
   readonly #what: string
   readonly #adding: string
   readonly #destination: Destination
 
-  constructor(link: QueueLink) {
+  /** There is no outbox unless the ensemble is in PostgreSQL. */
+  constructor(link: QueueLink, outbox: Outbox | undefined) {
     this.#link = link
+    this.#outbox = outbox
     this.#what = link.state.what
     this.#adding = `add() of ${this.#what}`
     this.#destination = destinationOf(`the data for ${this.#what}`, link.state.host.sessions)
@@ -43,12 +57,15 @@ export class Producer {
 
   async add(data: unknown, options?: AddOptions, surplus?: unknown): Promise<AddedJob> {
     refuseJobName(this.#adding, [data, options, surplus], addKeys)
-    const job = this.#check(this.#adding, data, options)
+    const job = this.#check(this.#adding, data, options, addKeys)
+    if (options?.tx !== undefined)
+      return (await this.#insert(this.#adding, options.tx, [job], options))[0] as AddedJob
     const { id, isNew } = await this.#addOne(this.#adding, job, options)
     return { id, isNew }
   }
 
-  addAll(jobs: readonly NewJob[], call: Call | undefined): Promise<AddedJob[]> {
+  addAll(jobs: readonly NewJob[], call: AddCall | undefined): Promise<AddedJob[]> {
+    if (call?.tx !== undefined) return this.#insertAll(call.tx, jobs, call)
     const { pendingWrites } = this.#link.state.host.sessions
     return asPendingWrite(pendingWrites, () => this.#addInParts(jobs, call))
   }
@@ -56,7 +73,11 @@ export class Producer {
   async run(data: unknown, options: AddOptions | undefined): Promise<unknown> {
     const [link, what] = [this.#link, `run() of ${this.#what}`]
     const { sessions } = link.state.host
-    const job = this.#check(what, data, options)
+    if (options?.tx !== undefined) {
+      const advice = 'run() would wait for a job that starts only after the commit; call add()'
+      throw badSecretOption('tx', options.tx, advice)
+    }
+    const job = this.#check(what, data, options, runKeys)
     const terms = { ...job.terms, isAwaited: true } as const
     const call = { signal: options?.signal, timeoutMs: options?.timeoutMs }
     const limits = remainingLimits(call, sessions.clock)
@@ -87,9 +108,9 @@ export class Producer {
     })
   }
 
-  #check(what: string, data: unknown, options: AddOptions | undefined): CheckedJob {
+  #check(what: string, data: unknown, options: AddOptions | undefined, keys: string[]): CheckedJob {
     refuseBullMqOptions(options)
-    checkCallOptions(options, addKeys)
+    checkCallOptions(options, keys)
     this.#link.checkMemory(what)
     return checkJob(data, options ?? noOptions, this.#destination)
   }
@@ -119,7 +140,7 @@ export class Producer {
     const added: AddedJob[] = []
     let count = 0
     try {
-      checkCallOptions(call)
+      checkCallOptions(call, addAllKeys)
       const checked = this.#checkAll(what, jobs)
       const limits = remainingLimits(call, this.#link.state.host.sessions.clock)
       for (count = checked.length; added.length < count;) {
@@ -133,6 +154,34 @@ export class Producer {
     } catch (error) {
       throw addAllError(error, added, count)
     }
+  }
+
+  async #insertAll(tx: SqlTransaction, jobs: readonly NewJob[], call: Call): Promise<AddedJob[]> {
+    const what = `addAll() of ${this.#what}`
+    try {
+      checkCallOptions(call, addAllKeys)
+      return await this.#insert(what, tx, this.#checkAll(what, jobs), call)
+    } catch (error) {
+      throw codeOf(error) === undefined ? error : addAllError(error, [], 0)
+    }
+  }
+
+  async #insert(
+    what: string,
+    tx: SqlTransaction,
+    jobs: readonly CheckedJob[],
+    { signal, timeoutMs }: Call,
+  ): Promise<AddedJob[]> {
+    if (this.#outbox === undefined) {
+      const advice =
+        "it needs the transaction's PostgreSQL database as the ensemble. Set ENSEMBLE to that postgres:// URL, in development too, and pass join() those options or their peer. Without tx, the job is stored at once"
+      throw badSecretOption('tx', tx, advice)
+    }
+    if (jobs.length === 0) return []
+    const call = { what, queue: this.#link.state.name, signal, timeoutMs }
+    const added = await this.#outbox.add(call, tx, jobs)
+    this.#link.noWorkerWarning.onAdded()
+    return added
   }
 
   async #addOne(what: string, job: CheckedJob, call: Call | undefined): Promise<PlacedJob> {

@@ -1,6 +1,8 @@
 /** Connects the calls of one queue to its writer. All queues of an app share one write queue, with a lane for each. */
 import type { Call } from '@conclave/core'
+import { housekeeping } from '../../support/calls/binding.ts'
 import { WriteQueue } from '../../support/writes/write-queue.ts'
+import { Outbox, type OutboxSource } from '../outbox/outbox.ts'
 import { NoWorkerWarning } from './no-worker-warning.ts'
 import { QueueState, type QueueHost } from '../queue-state.ts'
 import { Pages } from '../reading/pages.ts'
@@ -49,12 +51,13 @@ export class QueueLink {
 
 /** The queues that an app has used. Each takes a few KB, and stays until the app is gone. */
 export class QueueLinks {
+  readonly outbox: Outbox | undefined
   readonly #host: QueueHost
   readonly #pacer: StartPacer
   readonly #links = new Map<string, QueueLink>()
   readonly #writes: WriteQueue<Change, unknown>
 
-  constructor(host: QueueHost) {
+  constructor(host: QueueHost, outbox?: OutboxSource) {
     this.#host = host
     this.#pacer = new StartPacer(host.sessions.clock)
     this.#writes = new WriteQueue(host.sessions, {
@@ -64,6 +67,13 @@ export class QueueLinks {
       maxCount: 100_000,
       maxBytes: 64 * 1024 * 1024,
     })
+    this.outbox =
+      outbox &&
+      new Outbox(host, outbox, (name, move, signal) => {
+        const link = this.of(name, outbox.pathOf(name))
+        const what = `a move from the outbox to ${link.state.what}`
+        return housekeeping(() => link.submit(what, move, { signal }))
+      })
   }
 
   of(name: string, path: string): QueueLink {

@@ -1,5 +1,5 @@
 /** What the calls of a queue do to a draft. Each change is pure, and runs again after a conflict. */
-import { CoordinationError } from '@conclave/core'
+import { CoordinationError, type ReadResult } from '@conclave/core'
 import type { CheckedJob } from '../arguments.ts'
 import { windowBytes } from '../format/lanes.ts'
 import { formatPlace, parsePlace, type JobPlace } from '../format/layout.ts'
@@ -32,6 +32,8 @@ export interface ChangeContext {
   readonly bytes: number
   /** Returns the data of a failed job, for a change with `needsData`. */
   readonly dataOf: (place: JobPlace) => Uint8Array | undefined
+  /** Returns the znode that a change names as its `record`; `undefined` if it is missing. */
+  readonly recordAt: (path: string) => ReadResult | undefined
   /** Deletes finished jobs of this size from the draft. */
   readonly makeRoom: (bytes: number) => Room
   /** Returns the job whose add has rejected although it was stored, if this one repeats it. */
@@ -52,6 +54,8 @@ export interface Change<Result = unknown> {
   readonly zxid?: number
   /** True if it goes by `bytes` of its context, although it adds no job. */
   readonly needsSize?: true
+  /** The path of the move record that it reads and sets, if it moves rows of the outbox. */
+  readonly record?: string
   /** True if nobody waits for it. It is the first to fail when its transaction is refused. */
   readonly isOptional?: true
   readonly apply: (draft: Draft, context: ChangeContext) => Result | typeof deferred

@@ -75,6 +75,8 @@ export class Draft {
   /** The number of the fence that it replaces in each lane, and the texts of the windows by their names. */
   readonly fences = new Map<number, number>()
   readonly windows = new Map<string, DraftedValue<string>>()
+  /** The outbox's move records that it sets, by path. Without a `version`, the znode is created. */
+  readonly records = new Map<string, { text: string; version: number | undefined }>()
   /** By how much the queue grows, as `maxBytes` counts it. */
   readonly growth = { jobCount: 0, bytes: 0 }
   /** True if the transaction adds a job. */
@@ -241,6 +243,12 @@ export class Draft {
     this.growth.bytes += (Number(text !== undefined) - Number(existed)) * windowBytes
     if (known === undefined) this.#txnBytes += this.#basis.operationBytes + 3 * (text?.length ?? 0)
     this.windows.set(name, { wasStored, value: text })
+  }
+
+  /** Replaces a move record of the outbox, which was read with this version. */
+  setRecord(path: string, text: string, version: number | undefined): void {
+    this.records.set(path, { text, version })
+    this.#txnBytes += this.#basis.operationBytes + text.length
   }
 
   /** An add that has not read the id may have taken it. Its create then meets a conflict, as it should. */

@@ -24,7 +24,7 @@ export function* createdPaths(layout: QueueLayout, draft: Draft): Generator<stri
 }
 
 /**
- * Adds the writes of batches, ids, attachments and step logs. Returns a function that gives the batches as they are after the
+ * Adds the writes of batches, ids, attachments, step logs and move records. Returns a function that gives the batches as they are after the
  * commit, from the stat of a znode that the transaction has set.
  */
 export function addOperations(
@@ -50,6 +50,9 @@ export function addOperations(
     write(txn, layout.attachment(place, kind), wasStored, value)
   for (const { log, index, wasStored, value } of draft.entries.values())
     write(txn, layout.entry(log, index), wasStored, value)
+  for (const [path, { text, version }] of draft.records)
+    if (version === undefined) txn.create(path, text)
+    else txn.set(path, text, version)
   addLaneOperations(txn, layout, draft)
 
   return ({ mzxid, mtime }) => {

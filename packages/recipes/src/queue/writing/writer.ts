@@ -22,6 +22,7 @@ import { deferred, type Admitted, type Change, type ChangeContext } from './chan
 import { Conflicts } from './conflicts.ts'
 import { Draft } from './draft.ts'
 import { Evictor } from './evictor.ts'
+import { readRecords, type Records } from './moves.ts'
 import { addOperations, createdPaths, markAsBacklog } from './operations.ts'
 import { noReadings, read, type Readings } from './readings.ts'
 import { withoutOperation } from './refusals.ts'
@@ -108,10 +109,12 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     const calls = nextCallsOf(lane.waiting)
     await this.#prepare(session, calls)
     const evictable = this.#evictor.isWanted ? await this.#evictor.prepare(session) : undefined
+    const isMoving = calls.some(({ item }) => item.record !== undefined)
+    const records = isMoving ? await readRecords(session, calls) : undefined
     const readings = await this.#read(session, calls, evictable)
     if (this.#areOutdated(readings)) return
     this.#evictor.begin(evictable !== undefined)
-    const planned = this.#plan(session, calls, readings)
+    const planned = this.#plan(session, calls, readings, records)
     const { draft } = planned
     if (draft.isEmpty) {
       await this.#finish(planned, undefined)
@@ -221,7 +224,12 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     return this.#missed.some((place) => !earlier.includes(place))
   }
 
-  #plan(session: Session, calls: readonly Call[], readings: Readings): PlannedWrite {
+  #plan(
+    session: Session,
+    calls: readonly Call[],
+    readings: Readings,
+    records: Records | undefined,
+  ): PlannedWrite {
     const { layout, clock, settings, what } = this.#state
     const draft = new Draft({
       nowMs: Math.floor(clock.earliestMs),
@@ -238,6 +246,7 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       hasWindows: groupRateOf(settings.value.perGroup) !== false,
       bytes: this.#account.bytes,
       dataOf: (place) => readings.data.get(formatPlace(place)),
+      recordAt: (path) => records?.get(path),
       makeRoom: (bytes) => this.#evictor.makeRoom(draft, bytes),
       repeated: (job) => this.unanswered.find(job),
     }
@@ -320,8 +329,8 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     this.drops.add(this.#evictor.onCommitted())
     const hasUnanswered = !this.unanswered.isEmpty
     for (const [one, result] of results) {
-      if (one.item.adds !== undefined && (hasUnanswered || one.call.isSettled))
-        this.#onAdded(one, result as Admitted)
+      const isAdd = one.item.adds !== undefined && one.item.record === undefined
+      if (isAdd && (hasUnanswered || one.call.isSettled)) this.#onAdded(one, result as Admitted)
       one.call.resolve(result)
     }
   }
