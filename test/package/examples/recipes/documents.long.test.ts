@@ -11,8 +11,6 @@ test('every example in the guides is run by a test', () => {
   const tests = files.filter((path) => /^test\/package\/examples\/.+\.test\.ts$/.test(path))
   // readme.real.test.ts runs these files.
   const programs = ['examples/first-steps.ts', 'examples/report-job.ts']
-  // order-mails.postgres.test.ts runs this one.
-  programs.push('examples/order-mails.ts')
   // test/package/install/hosts.ts runs these.
   const adapters = files.filter((path) => path.startsWith('examples/adapters/'))
   const tested = [...tests, ...programs, ...adapters].map((path) => flat(readText(path))).join('\n')
