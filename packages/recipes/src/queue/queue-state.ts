@@ -5,7 +5,7 @@
 import { CoordinationError, type ReadResult, type Session } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { asNotice } from '../support/application-callbacks.ts'
-import { findEach } from '../support/calls/find-each.ts'
+import { findEach, isOnOldServer } from '../support/calls/find-each.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
 import { withRealTimers, type Clock } from '../support/clock.ts'
 import { codeOf, isAboutSize } from '../support/error-codes.ts'
@@ -175,6 +175,11 @@ export class QueueState {
   async #read(session: Session, signal?: AbortSignal): Promise<boolean> {
     const { root, usage } = this.layout
     const [found, used] = await findEach(session, [root, usage], { read: 'linearizable', signal })
+    // Its watches do not keep the order of changes, which the fences rely on.
+    if (typeof this.#given.perGroup === 'object' && isOnOldServer(session)) {
+      const message = `option perGroup of ${this.what} needs ZooKeeper 3.6 or later: upgrade the server, or remove the option`
+      throw new CoordinationError('UNIMPLEMENTED', message)
+    }
     // The options that this app has stored are gone if the queue was deleted, or restored to an earlier state.
     const isRestored = session !== this.#session && (found?.stat.mzxid ?? 0) < this.settings.mzxid
     if (isRestored || found?.stat.czxid !== this.#rootCzxid)

@@ -1,7 +1,8 @@
 /** Groups take turns, and their limits hold in all processes together. */
+import { CoordinationError } from 'conclave'
 import type { Queue, QueueJob, QueueLimits } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { laneOf, windowName } from '../../src/queue/format/lanes.ts'
 import { hang, memberOf } from '../members-of.ts'
 import { createInFormat1, layout, memberOn, none, range } from './helpers.ts'
@@ -97,6 +98,40 @@ describe('perGroup', () => {
     expect(times).toHaveLength(24)
     expect(Math.min(...times.slice(6).map((ms, at) => ms - times[at]!))).toBeGreaterThanOrEqual(500)
     expect(members.flatMap(({ errors }) => errors)).toEqual([])
+  })
+
+  test('holds for a worker whose watch has not reported the claim of another', async () => {
+    await using kit = await ensemble({ peers: 1 })
+    const [late, perGroup] = [await memberOf(kit), { maxRunning: 1 }]
+    const session = await late.app.session()
+    const [watch, held] = [session.watch.bind(session), Promise.withResolvers<void>()]
+    vi.spyOn(session, 'watch').mockImplementation((path, options) => {
+      const changes = watch(path, options)
+      const next = changes.next.bind(changes)
+      if (path === layout.jobs) changes.next = () => held.promise.then(next)
+      return changes
+    })
+    const queue = await queueOf(kit, { perGroup })
+    await queue.add('second', { group: 'a', delayMs: 500 })
+    const started: string[] = []
+    const work = ({ data }: QueueJob<string>) => (started.push(data), kit.clock.sleep(1_000))
+    for (const one of [queue, late.app.queue<string>('q')]) one.work(work)
+    await kit.advance(100)
+    await queue.add('first', { group: 'a' })
+    await kit.advance(600)
+    expect(started).toEqual(['first'])
+    held.resolve()
+    await kit.advance(1_000)
+    expect([started, late.errors]).toEqual([['first', 'second'], []])
+  })
+
+  test('is refused on a ZooKeeper before 3.6', async () => {
+    await using kit = await ensemble({ peers: 1 })
+    const { app } = await memberOf(kit)
+    const refusal = new CoordinationError('UNIMPLEMENTED', 'no multiRead')
+    vi.spyOn(await app.session(), 'findAll').mockRejectedValue(refusal)
+    await app.queue('plain').add(1, { group: 'a' })
+    await expect(app.queue('q', { perGroup: { rate } }).add(1)).rejects.toThrow(/perGroup.* 3\.6/)
   })
 
   test('counts retries and hooks, and a job keeps its group through retry()', async () => {
@@ -244,6 +279,24 @@ describe('the window of a group', () => {
     await expect(queue.add('', { group: 'd' })).rejects.toThrow(/1800 bytes.*perGroup\.rate/)
     await kit.advance(3_000)
     await queue.add('', { group: 'd' })
+  })
+
+  test('that a quota refuses holds up no end beside it', async () => {
+    await using kit = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(kit)
+    const [queue, session] = [app.queue<string>('q', { perGroup: { rate } }), await app.session()]
+    await queue.addAll(jobsOf('ab'))
+    let order = ''
+    queue.work(({ data }) => ((order += data), kit.clock.sleep(100)), { concurrency: 1 })
+    await kit.advance(50)
+    await session.setQuota(layout.root, { hard: { count: 1_000_000 } })
+    const { count } = (await session.getQuota(layout.root))!.used
+    await session.setQuota(layout.root, { hard: { count } })
+    await kit.advance(200)
+    expect(await queue.counts()).toMatchObject({ running: 0, waiting: 1 })
+    expect(errors).toMatchObject([{ code: 'QUOTA_EXCEEDED' }])
+    await kit.advance(4_000)
+    expect(order).toBe('ab')
   })
 
   test('takes back the starts of claims that a stalled commit has made late', async () => {

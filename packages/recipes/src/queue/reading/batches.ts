@@ -14,7 +14,7 @@ export const batchesPerRead = 128
 /** Reading this many batches takes some milliseconds. */
 const batchesPerYield = 1_024
 /** The scans in flight. One after the other, the round trips of 64 would delay each start of a worker. */
-const scanCount = 8
+export const scanCount = 8
 
 /** Batches by name. `undefined` stands for one that does not exist. */
 export type Batches = Map<string, JobBatch | undefined>

@@ -3,6 +3,7 @@ import type { Call, ScannedZnode, ZnodeSource } from '@conclave/core'
 import { scanned } from '../../support/calls/scanned.ts'
 import { windowBytes } from '../format/lanes.ts'
 import type { QueueLayout } from '../format/layout.ts'
+import { scanCount } from './batches.ts'
 
 /** Returns the lanes and their znodes. No window is older than the fence of its lane. */
 export async function readLanes(
@@ -11,8 +12,13 @@ export async function readLanes(
   call: Call,
 ): Promise<ScannedZnode[]> {
   const lanes = await lanesOf(source, layout, call)
-  const scans = lanes.map(({ path }) => scanned(source, path, 'children', call))
-  return (await Promise.all(scans)).flat()
+  const found: ScannedZnode[][] = []
+  const scanRest = async (): Promise<void> => {
+    for (let lane; (lane = lanes.pop());)
+      found.push(await scanned(source, lane.path, 'children', call))
+  }
+  await Promise.all(Array.from({ length: scanCount }, scanRest))
+  return found.flat()
 }
 
 /** Returns what the windows count against `maxBytes`, without reading them. */

@@ -13,6 +13,7 @@ export class Conflicts {
   #count = 0
   #oddCount = 0
   #skipsClaims = false
+  #hasDroppedClaims = false
   #lastPath: string | undefined
 
   /** The longest wait before the next draft. */
@@ -43,7 +44,14 @@ export class Conflicts {
     return skipsClaims
   }
 
+  /** Lets the next draft skip its claims, after a refusal that they may have caused. Returns false if that has not helped. */
+  dropClaims(): boolean {
+    if (this.#hasDroppedClaims) return false
+    return (this.#skipsClaims = this.#hasDroppedClaims = true)
+  }
+
   reset(): void {
+    this.#hasDroppedClaims = false
     this.#count = this.#oddCount = 0
   }
 }

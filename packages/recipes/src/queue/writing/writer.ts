@@ -134,6 +134,8 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
       if (isTransient(error) || isEnding(error) || session.alive.aborted) throw error
       lane.onAnswered()
       if (isMemoryFull(error)) lane.onMemoryFull()
+      // Claims in groups can create znodes. A full quota must not hold up the ends beside them, which make room.
+      if (draft.fences.size > 0 && isAboutSize(error) && this.#conflicts.dropClaims()) return
       if (this.#conflicts.isWorthRetry(error)) await this.#onConflict(draft, error, signal)
       else this.#onRefused(planned, withoutOperation(error, this.#state.layout.root))
     }

@@ -5,6 +5,11 @@ import { codeOf } from '../error-codes.ts'
 /** The sessions on ZooKeeper before 3.6. Each refusal there costs the connection. */
 const withoutFindAll = new WeakSet<Session>()
 
+/** Returns true if `findEach` has found that the session's server is a ZooKeeper before 3.6. */
+export function isOnOldServer(session: Session): boolean {
+  return withoutFindAll.has(session)
+}
+
 /** Like `findAll`, but the znodes may be read at different zxids. */
 export async function findEach(
   session: Session,
