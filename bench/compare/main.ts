@@ -11,6 +11,7 @@ import { conclave, releasedConclave } from './systems/conclave.ts'
 import { withContenders } from './lines/contenders.ts'
 import { writeDocuments } from './report/documents.ts'
 import { findEtcd } from './systems/etcd.ts'
+import { compareGroups, groupLines } from './groups/compare-groups.ts'
 import { groups } from './lines/all-lines.ts'
 import { compareMemory, memoryLines } from './memory/compare-memory.ts'
 import { describeMachine } from './report/machine.ts'
@@ -100,6 +101,7 @@ for (const [kind, lines, measure] of [
   ['memory', memoryLines, compareMemory],
   ['backlogs', backlogLines, compareBacklogs],
   ['queues', queueLines, compareQueues],
+  ['groups', groupLines, compareGroups],
   ['scale', scaleLines, compareScale],
   ['requests', groups.flatMap((group) => group.lines), compare],
 ] as const) {

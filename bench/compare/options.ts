@@ -1,6 +1,7 @@
 /** Reads the command line: `npm run bench -- compare [lines] [options]`. */
 import { parseArgs } from 'node:util'
 import { backlogLines } from './backlog/compare-backlogs.ts'
+import { groupLines } from './groups/compare-groups.ts'
 import { groups, type LineOptions } from './lines/all-lines.ts'
 import { memoryLines } from './memory/compare-memory.ts'
 import { queueLines } from './queue/queue-lines.ts'
@@ -58,19 +59,23 @@ export function compareOptions(): CompareOptions {
   const lines = [
     ...ofRecipes.map((name) => ({ name, isSlow: false })),
     ...memoryLines.map(({ name }) => ({ name, isSlow: name !== 'memory' })),
-    ...[...backlogLines, ...queueLines, ...scaleLines].map(({ name }) => ({ name, isSlow: true })),
+    ...[...backlogLines, ...queueLines, ...groupLines, ...scaleLines].map(({ name }) => ({
+      name,
+      isSlow: true,
+    })),
     ...groups.flatMap(({ lines, isSlow }) => lines.map(({ name }) => ({ name, isSlow }))),
   ]
   const sets: Record<string, string[]> = {
     recipes: ofRecipes,
     queue: queueLines.map(({ name }) => name),
+    groups: groupLines.map(({ name }) => name),
   }
   const named = positionals.flatMap((name) => sets[name] ?? [name])
   const known = lines.map(({ name }) => name)
   const unknown = named.filter((name) => !known.includes(name))
   if (unknown.length > 0) {
     throw new Error(
-      `unknown line ${unknown.join(', ')}; use recipes, queue, or one of ${known.join(', ')}`,
+      `unknown line ${unknown.join(', ')}; use recipes, queue, groups, or one of ${known.join(', ')}`,
     )
   }
   const usual = lines.filter(({ isSlow }) => !isSlow).map(({ name }) => name)

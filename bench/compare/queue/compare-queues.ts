@@ -23,11 +23,13 @@ type Systems = ReadonlyMap<string, QueueSystem>
 const { version } = createRequire(import.meta.url)('bullmq/package.json') as { version: string }
 let queueCount = 0
 
-async function startConclave(endings: Endings): Promise<QueueSystem> {
-  const joining = (options: ReplicaOptions): QueueRequest<ReplicaOptions> => ({
-    type: 'connect',
-    options,
-  })
+/** `database` is the address of its PostgreSQL. */
+export async function startConclave(endings: Endings): Promise<QueueSystem & { database: string }> {
+  let database = ''
+  const joining = (options: ReplicaOptions): QueueRequest<ReplicaOptions> => {
+    database = (options.ensemble as string).replace(/\?.*/, '')
+    return { type: 'connect', options }
+  }
   const pair = await startPair(
     await benchLaunch('compare/queue/conclave-process.ts'),
     joining,
@@ -37,6 +39,7 @@ async function startConclave(endings: Endings): Promise<QueueSystem> {
     about: `Conclave on Node.js ${process.versions.node}, two replicas on PostgreSQL with fsync`,
     processes: [pair[0] as QueueProcess, pair[1] as QueueProcess],
     holderPids: pair.map((one) => one.process.pid),
+    database,
   }
 }
 
@@ -62,7 +65,7 @@ async function withSystems(
 ): Promise<void> {
   const endings: Endings = []
   try {
-    const systems = new Map([['Conclave', await startConclave(endings)]])
+    const systems = new Map<string, QueueSystem>([['Conclave', await startConclave(endings)]])
     if (!without.includes('BullMQ, Redis')) systems.set('BullMQ, Redis', await startBullMq(endings))
     await use(systems)
   } finally {

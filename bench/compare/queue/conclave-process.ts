@@ -1,17 +1,18 @@
 /** A replica whose jobs are in `app.queue`. */
 import type { ReplicaOptions } from 'conclave'
 import { join, type Work } from 'conclave/recipes'
-import { concurrency, serveQueue, type Payload } from './queue-process.ts'
+import { serveQueue, type Payload } from './queue-process.ts'
 
 serveQueue(async (options: ReplicaOptions) => {
   const app = await join(options, '/bench')
-  return (name) => {
-    const queue = app.queue<Payload>(name, { maxBytes: 2 ** 30 })
+  return (name, { slots, maxPerGroup }) => {
+    const perGroup = maxPerGroup === undefined ? undefined : { maxRunning: maxPerGroup }
+    const queue = app.queue<Payload>(name, { maxBytes: 2 ** 30, perGroup })
     let worker: Work | undefined
     return {
       add: ({ data, id }) => queue.add(data, { id }),
       addAll: (jobs) => queue.addAll(jobs),
-      work: (fn) => void (worker = queue.work(({ data }) => fn(data), { concurrency })),
+      work: (fn) => void (worker = queue.work(({ data }) => fn(data), { concurrency: slots })),
       counts: () => queue.counts(),
       list: () => queue.list({ state: 'delayed', limit: 100 }),
       close: async () => worker?.stop(),

@@ -30,12 +30,15 @@ const pollMs = 25
 const settleMs = 200
 const both = `2 × ${concurrency}`
 
-function askBoth<Answer>({ processes }: QueueSystem, request: QueueRequest): Promise<Answer[]> {
+export function askBoth<Answer>(
+  { processes }: QueueSystem,
+  request: QueueRequest,
+): Promise<Answer[]> {
   return Promise.all(processes.map((one) => one.ask<Answer>(request)))
 }
 
-/** Waits for the last job. Throws unless each has run once. */
-async function finish(system: QueueSystem): Promise<readonly Tally[]> {
+/** Waits for the last job, or until a time of `machineMs`. Throws unless each has run once. */
+async function finish(system: QueueSystem, untilMs = Infinity): Promise<readonly Tally[]> {
   for (;;) {
     const tallies = await askBoth<Tally>(system, { type: 'tally' })
     const sum = (key: 'addedCount' | 'doneCount' | 'balance'): number =>
@@ -43,16 +46,21 @@ async function finish(system: QueueSystem): Promise<readonly Tally[]> {
     if (sum('doneCount') === sum('addedCount') && sum('balance') === 0) return tallies
     if (sum('doneCount') >= sum('addedCount'))
       throw new Error(`${system.about}: a job has run twice`)
+    if (machineMs() >= untilMs) return tallies
     await sleep(pollMs)
   }
 }
 
-/** Returns the jobs per second, from this request to the end of the last job. */
-async function rateOf(system: QueueSystem, request: QueueRequest): Promise<number[]> {
+/** Returns the jobs per second, from this request to the end of the last job, or for `maxMs`. */
+export async function rateOf(
+  system: QueueSystem,
+  request: QueueRequest,
+  maxMs = Infinity,
+): Promise<number[]> {
   await sleep(settleMs)
   const startMs = machineMs()
   await askBoth(system, request)
-  const tallies = await finish(system)
+  const tallies = await finish(system, startMs + maxMs)
   const count = tallies.reduce((total, { doneCount }) => total + doneCount, 0)
   return [(1_000 * count) / (Math.max(...tallies.map(({ lastDoneMs }) => lastDoneMs)) - startMs)]
 }

@@ -18,6 +18,13 @@ export interface BenchJob {
   readonly data: Payload
   readonly id?: string
   readonly delayMs?: number
+  readonly group?: string
+}
+
+export interface BenchLimits {
+  /** The number of jobs that run at a time in one process, and in one group. */
+  readonly slots: number
+  readonly maxPerGroup?: number | undefined
 }
 
 /** One queue of either system. Finished jobs are deleted. */
@@ -33,8 +40,14 @@ export interface BenchQueue {
 
 export type QueueRequest<Options = never> =
   | { readonly type: 'connect'; readonly options: Options }
-  | { readonly type: 'open'; readonly name: string }
-  | { readonly type: 'fill'; readonly count: number; readonly delayMs?: number }
+  | ({ readonly type: 'open'; readonly name: string } & Partial<BenchLimits>)
+  /** The jobs go to the groups in turn. */
+  | {
+      readonly type: 'fill'
+      readonly count: number
+      readonly delayMs?: number
+      readonly groupCount?: number
+    }
   /** Each caller waits `pauseMs` after an add. */
   | {
       readonly type: 'add'
@@ -64,9 +77,9 @@ export function machineMs(): number {
 }
 
 export function serveQueue(
-  connect: (options: never) => Promise<(name: string) => BenchQueue>,
+  connect: (options: never) => Promise<(name: string, limits: BenchLimits) => BenchQueue>,
 ): void {
-  let open: (name: string) => BenchQueue
+  let open: (name: string, limits: BenchLimits) => BenchQueue
   let queue: BenchQueue
   let tally: Tally
   const nextJob = (): BenchJob => {
@@ -90,13 +103,19 @@ export function serveQueue(
         return 'ready'
       case 'open':
         tally = { addedCount: 0, doneCount: 0, balance: 0, lastDoneMs: 0, waitsMs: [] }
-        queue = open(request.name)
+        queue = open(request.name, { slots: concurrency, ...request })
         return 'open'
       case 'fill':
         for (let left = request.count; left > 0; left -= jobsPerCall) {
-          const { delayMs = 0 } = request
+          const { delayMs = 0, groupCount } = request
           const length = Math.min(left, jobsPerCall)
-          await queue.addAll(Array.from({ length }, () => ({ ...nextJob(), delayMs })))
+          await queue.addAll(
+            Array.from({ length }, () => ({
+              ...nextJob(),
+              delayMs,
+              ...(groupCount && { group: `tenant-${tally.addedCount % groupCount}` }),
+            })),
+          )
         }
         return 'filled'
       case 'add':

@@ -14,6 +14,7 @@ export function writeDocuments({
   recipes,
   backlogs,
   queues,
+  groups,
   scale,
   memory,
   zones,
@@ -26,6 +27,7 @@ export function writeDocuments({
   if (backlogs !== undefined)
     replaceTable('<!-- Written by bench compare: backlogs -->\n\n', backlogs)
   if (queues !== undefined) replaceTable('<!-- Written by bench compare: queues -->\n\n', queues)
+  if (groups !== undefined) replaceTable('<!-- Written by bench compare: groups -->\n\n', groups)
   if (scale !== undefined)
     replaceTable('<!-- Written by bench compare: scale -->\n\n', scale, figures)
   if (memory !== undefined) replaceTable('<!-- Written by bench compare: memory -->\n\n', memory)

@@ -30,6 +30,7 @@ export interface Results {
   recipes?: Comparison
   backlogs?: Comparison
   queues?: Comparison
+  groups?: Comparison
   scale?: Comparison
   memory?: Comparison
   /** The recipes with `--zones`. */
