@@ -15,6 +15,7 @@ import { memoryMutants } from './catalogue/memory.ts'
 import { returnMutants, moveMutants } from './catalogue/moves.ts'
 import { namespaceMutants } from './catalogue/namespace.ts'
 import { ownMutants } from './catalogue/own.ts'
+import { queueGroupMutants } from './catalogue/queue-groups.ts'
 import { readLeaseMutants } from './catalogue/read-leases.ts'
 import { reapingMutants } from './catalogue/reaping.ts'
 import { sharedDataMutants } from './catalogue/shared-data.ts'
@@ -45,6 +46,7 @@ export const allMutants: readonly Mutant[] = [
   ...moveMutants,
   ...namespaceMutants,
   ...ownMutants,
+  ...queueGroupMutants,
   ...readLeaseMutants,
   ...reapingMutants,
   ...sharedDataMutants,

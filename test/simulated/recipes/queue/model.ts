@@ -5,10 +5,13 @@
 import type { AddOptions, ListedJob, QueueJob } from 'conclave/recipes'
 import type { DisasterStep } from '../disasters.ts'
 import type { Run } from '../recipe.ts'
+import { GroupModel } from './group-model.ts'
 import type { Habit, JobData, Rules } from './world.ts'
 
 /** A process may take this long to notice that the leader's clock has jumped. */
 const noticeJumpMs = 60_000
+/** A fault can slow a worker down for this long after its end. */
+const settleMs = 1_000
 /** Timestamps are rounded down to this. */
 const tickMs = 1
 
@@ -67,6 +70,7 @@ export interface ModelJob {
 
 export class QueueModel {
   readonly jobs: ModelJob[] = []
+  readonly groups: GroupModel
   restoreCount = 0
   readonly #run: Run
   readonly #rules: Rules
@@ -83,6 +87,14 @@ export class QueueModel {
   constructor(run: Run, rules: Rules) {
     this.#run = run
     this.#rules = rules
+    const mayBlock = rules.habits.some((one) => one === 'computing' || one === 'freezing')
+    this.groups = new GroupModel({
+      run,
+      rules: rules.groups,
+      hasSeveralWorkers: rules.workerCount > 1,
+      wasLost: (sinceMs) => this.#lossCount(sinceMs) > 0,
+      hasStalled: (sinceMs) => mayBlock || run.calmMs() < run.elapsedMs() - sinceMs + settleMs,
+    })
   }
 
   /** The jobs whose functions run now. */
@@ -146,6 +158,7 @@ export class QueueModel {
     if (step !== 'restore') return
     this.restoreCount += 1
     this.#startsMs = []
+    this.groups.onRestore()
     this.#laneTokens.clear()
     for (const job of this.jobs) {
       job.mayBeRewound = true
@@ -169,6 +182,9 @@ export class QueueModel {
     job.attempts.push(attempt)
     this.#running.set(attempt, job)
     this.#checkLimits(job, attempt)
+    const { startMs } = attempt
+    const isTimed = startMs >= this.#jumpedMs + noticeJumpMs
+    this.groups.onStarted(job, { group: attempt.job.group, startMs, isTimed }, this.running)
   }
 
   onEnded(attempt: Attempt, ending: Ending): void {

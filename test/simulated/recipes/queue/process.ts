@@ -56,7 +56,7 @@ export class QueueProcess implements Worker {
 
   async start(): Promise<void> {
     const { clock, member } = this
-    const { maxRunning, rate, concurrency, retry } = this.world.rules
+    const { maxRunning, rate, groups, concurrency, retry } = this.world.rules
     const onError = (_: unknown, work: string): void => void this.reports.push(work)
     this.#app = await join(() => this.#connect(), '/app', {
       clock,
@@ -67,6 +67,7 @@ export class QueueProcess implements Worker {
     this.queue = this.#app.queue('jobs', {
       maxRunning: maxRunning && maxRunning * factor,
       rate: rate && { ...rate, limit: rate.limit * factor },
+      perGroup: groups?.limits && (this.isWorker ? groups.limits : { maxRunning: 100 }),
     })
     if (this.isWorker) this.queue.work((job) => perform(this, job), { concurrency, retry })
   }

@@ -14,7 +14,7 @@ export function produce(process: QueueProcess): Promise<unknown> {
   const ways = [
     addOne,
     addSeveral,
-    addSeveral,
+    process.world.rules.groups === undefined ? addSeveral : addBehindBacklog,
     addNamed,
     addAwaited,
     addRepeatedly,
@@ -42,7 +42,8 @@ export function addOne(process: QueueProcess): Promise<unknown> {
   if (rare.length === 0) return add(process, [orderOf(process)])
   const habit = member.random.pick(rare)
   const crashes = habit === 'deadly' ? 2 : member.random.pick([1, 3, 3])
-  return add(process, [{ habit, retry: { attempts: member.random.pick([1, 3]), crashes } }])
+  const retry = { attempts: member.random.pick([1, 3]), crashes }
+  return add(process, [{ habit, group: groupOf(process), retry }])
 }
 
 function addSeveral(process: QueueProcess): Promise<unknown> {
@@ -52,6 +53,21 @@ function addSeveral(process: QueueProcess): Promise<unknown> {
     process,
     Array.from({ length }, () => orderOf(process)),
   )
+}
+
+/** One group gets a backlog, and behind it a new group gets one job. */
+function addBehindBacklog(process: QueueProcess): Promise<unknown> {
+  const { world, member } = process
+  if (member.random.chance(0.5)) return addSeveral(process)
+  const group = groupOf(process) ?? 'large'
+  const backlog = Array.from({ length: 12 }, (): Order => ({ habit: 'slow', group }))
+  const jobs = announce(process, [...backlog, { habit: 'quick', group: newId(process) }])
+  world.model.groups.onBacklog(jobs)
+  return store(process, jobs)
+}
+
+function groupOf({ world: { rules }, member: { random } }: QueueProcess): string | undefined {
+  return rules.groups && random.chance(0.8) ? random.pick(rules.groups.names) : undefined
 }
 
 function addNamed(process: QueueProcess): Promise<unknown> {
@@ -93,7 +109,7 @@ async function addRepeatedly(process: QueueProcess): Promise<void> {
 async function addReplacing(process: QueueProcess): Promise<void> {
   const { world, member, clock, queue } = process
   const id = `latest of ${member.id}`
-  await add(process, [{ habit: 'slow', id, replace: true }])
+  await add(process, [{ habit: 'slow', id, replace: true, group: groupOf(process) }])
   await clock.sleep(member.random.integer(1, 100))
   await add(process, [
     { habit: 'slow', id, replace: true, delayMs: member.random.pick([0, 1_000]) },
@@ -117,11 +133,13 @@ async function addByPriority(process: QueueProcess): Promise<void> {
   await store(process, jobs)
 }
 
-function orderOf({ world, member: { random } }: QueueProcess): Order {
+function orderOf(process: QueueProcess): Order {
+  const [{ world }, { random }] = [process, process.member]
   const computes = world.rules.habits.includes('computing') && random.chance(0.05)
   return {
     habit: computes ? 'computing' : random.chance(0.3) ? 'slow' : 'quick',
     key: random.chance(0.3) ? random.pick(['a', 'b', 'c', 'd']) : undefined,
+    group: groupOf(process),
     priority: random.chance(0.2) ? random.integer(-1, 1) : undefined,
     delayMs: random.chance(0.1) ? random.integer(200, 2_000) : undefined,
     retry: random.chance(0.1) ? { attempts: 1 } : undefined,

@@ -2,6 +2,7 @@
 import type { Random } from '@conclave/sim'
 import type { QueueRate, QueueRetryOptions } from 'conclave/recipes'
 import type { Run } from '../recipe.ts'
+import { drawGroupRules, type GroupRules } from './group-model.ts'
 import type { QueueModel } from './model.ts'
 import type { QueueProcess } from './process.ts'
 
@@ -38,6 +39,7 @@ export interface JobData {
 export interface Rules {
   readonly maxRunning: number | undefined
   readonly rate: QueueRate | undefined
+  readonly groups: GroupRules | undefined
   /** The members up to this id work. The others only add, and name higher limits, as those of an older deploy might. */
   readonly workerCount: number
   readonly concurrency: number
@@ -67,6 +69,7 @@ export function drawRules(random: Random): Rules {
   return {
     maxRunning: random.pick([undefined, undefined, 2, 5]),
     rate: random.pick([undefined, undefined, rate]),
+    groups: drawGroupRules(random),
     workerCount: random.pick([1, 2, 3, 3]),
     concurrency: random.pick([1, 3, 10]),
     retry: { attempts: random.pick([2, 4]), backoffMs: 100, maxBackoffMs: 400 },
