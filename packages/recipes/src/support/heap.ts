@@ -1,13 +1,37 @@
 /** A binary min-heap whose items can be moved and removed. */
 import { TransientMap } from '@conclave/core/internal'
 
+/** Where a heap notes the position of each item. */
+interface Positions<Item> {
+  get(item: Item): number | undefined
+  set(item: Item, position: number): void
+  delete(item: Item): unknown
+}
+
+/** An item that is in at most one heap with `inItems` at a time. */
+export interface Positioned {
+  /** -1 while it is in none. */
+  position: number
+}
+
+/** Keeps the positions in the items, which is several times as fast as a map, and costs a heap no memory. */
+export const inItems: Positions<Positioned> = {
+  get: ({ position }) => (position < 0 ? undefined : position),
+  set: (item, position) => (item.position = position),
+  delete: (item) => (item.position = -1),
+}
+
 export class Heap<Item> {
   readonly #isBefore: (a: Item, b: Item) => boolean
   readonly #items: Item[] = []
-  readonly #positions = new TransientMap<Item, number>()
+  readonly #positions: Positions<Item>
 
-  constructor(isBefore: (a: Item, b: Item) => boolean) {
+  constructor(
+    isBefore: (a: Item, b: Item) => boolean,
+    positions: Positions<Item> = new TransientMap<Item, number>(),
+  ) {
     this.#isBefore = isBefore
+    this.#positions = positions
   }
 
   get first(): Item | undefined {

@@ -19,6 +19,33 @@ test('the names of batches and ids have their buckets', () => {
   `)
 })
 
+test('the fence and the window of a group are read', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const [queue, session] = [app.queue('q'), await app.session()]
+  await queue.add(1, { group: 'a' })
+  const perGroup = '{"maxRunning":2,"rate":{"limit":2,"windowMs":5000}}'
+  const starts = `[[${group.clock.now()},1]]`
+  await session
+    .txn()
+    .set(root, `{"format":2,"maxBytes":9000,"perGroup":${perGroup},"isPaused":false}`)
+    .create(`${root}/jobs/lane-13`)
+    .create(`${root}/jobs/lane-13/fence-7`)
+    .create(
+      `${root}/jobs/lane-13/starts-a`,
+      `{"format":1,"group":"a","starts":${starts},"claimed":1,"withinMs":79}`,
+    )
+    .commit()
+
+  const seen: unknown[] = []
+  queue.work((job) => void seen.push(job.group))
+  await group.advance(4_900)
+  expect(seen).toEqual([])
+  await group.advance(200)
+  expect(seen).toEqual(['a'])
+  expect(await session.children(`${root}/jobs/lane-13`)).toEqual(['fence-8', 'starts-a'])
+})
+
 test('a queue of format 1 is read, and its jobs continue', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)

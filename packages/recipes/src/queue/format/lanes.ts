@@ -14,7 +14,8 @@ import type { QueueRate } from './settings.ts'
 import { format, parseStored } from './stored-json.ts'
 import { mergedStarts, startsOf, type Claimed, type RecentStarts } from './usage.ts'
 
-const laneCount = 64
+/** More lanes make a transaction touch more batches and fences. Fewer cannot be divided evenly among ten workers. */
+const laneCount = 32
 const lanePrefix = 'lane-'
 
 /** What a window counts against `maxBytes`. */

@@ -5,7 +5,7 @@
  * A group is *open* while its limits let it start a job. It is known only while it has a job that runs or may start.
  */
 import { TransientMap, TransientSet } from '@conclave/core/internal'
-import { Heap } from '../../support/heap.ts'
+import { Heap, inItems, type Positioned } from '../../support/heap.ts'
 import { dueMsOf, isClaimed, type Job, type JobBatch } from '../format/job-batch.ts'
 import { laneOf } from '../format/lanes.ts'
 import { groupRateOf, type QueueGroupLimits } from '../format/settings.ts'
@@ -35,7 +35,7 @@ export interface Sliced {
 }
 
 /** The jobs of one group in one batch. */
-interface Slice extends Tally {
+interface Slice extends Tally, Positioned {
   readonly holder: Sliced
   readonly group: Group
   /** When the first of `ready` was due. */
@@ -50,7 +50,7 @@ interface Tally {
   runningCount: number
 }
 
-export interface Group extends OwnedRival {
+export interface Group extends OwnedRival, Positioned {
   readonly name: string
   readonly lane: number
   sliceCount: number
@@ -85,8 +85,8 @@ export class GroupIndex {
   readonly ungrouped: Rival = { priority: 0, runningCount: 0, turn: 0, isBrief: false }
   readonly #times: Times
   readonly #groups = new TransientMap<string, Group>()
-  readonly #own = new Heap<Group>(goesBefore)
-  readonly #foreign = new Heap<Group>(goesBefore)
+  readonly #own = new Heap<Group>(goesBefore, inItems)
+  readonly #foreign = new Heap<Group>(goesBefore, inItems)
   readonly #cooling = new Heap<Group>((a, b) => a.reopensMs < b.reopensMs)
   /** The open groups that have a suspect. */
   readonly #suspected = new TransientSet<Group>()
@@ -226,7 +226,16 @@ export class GroupIndex {
 
   #addSlice(holder: Sliced, name: string, localMs: number): Slice {
     const group = this.#groups.get(name) ?? this.#addGroup(name, localMs)
-    const slice = { holder, group, readyMs: 0, takenCount: 0, ...noJobs }
+    const slice = {
+      holder,
+      group,
+      ready: noJobs.ready,
+      suspect: undefined,
+      runningCount: 0,
+      readyMs: 0,
+      takenCount: 0,
+      position: -1,
+    }
     group.sliceCount += 1
     holder.slices?.set(name, slice)
     return slice
@@ -243,7 +252,8 @@ export class GroupIndex {
       openSinceMs: localMs,
       isBrief: false,
       sliceCount: 0,
-      ready: new Heap(startsBefore),
+      ready: new Heap<Slice>(startsBefore, inItems),
+      position: -1,
       suspects: undefined,
       takenCount: 0,
       heap: undefined,
