@@ -29,6 +29,22 @@ export interface CompareOptions extends LineOptions {
   readonly docs: boolean
 }
 
+const ofRecipes = recipeLines.map(({ name }) => name)
+const lines = [
+  ...ofRecipes.map((name) => ({ name, isSlow: false })),
+  ...memoryLines.map(({ name }) => ({ name, isSlow: name !== 'memory' })),
+  ...[...backlogLines, ...queueLines, ...groupLines, ...scaleLines].map(({ name }) => ({
+    name,
+    isSlow: true,
+  })),
+  ...groups.flatMap(({ lines, isSlow }) => lines.map(({ name }) => ({ name, isSlow }))),
+]
+const sets: Record<string, string[]> = {
+  recipes: ofRecipes,
+  queue: queueLines.map(({ name }) => name),
+  groups: groupLines.map(({ name }) => name),
+}
+
 /** Throws if the command line is wrong. */
 export function compareOptions(): CompareOptions {
   const { values, positionals } = parseArgs({
@@ -54,21 +70,6 @@ export function compareOptions(): CompareOptions {
     throw new Error(
       '--seconds and --warm-up must be numbers above 0, --rounds a whole number above 0',
     )
-  }
-  const ofRecipes = recipeLines.map(({ name }) => name)
-  const lines = [
-    ...ofRecipes.map((name) => ({ name, isSlow: false })),
-    ...memoryLines.map(({ name }) => ({ name, isSlow: name !== 'memory' })),
-    ...[...backlogLines, ...queueLines, ...groupLines, ...scaleLines].map(({ name }) => ({
-      name,
-      isSlow: true,
-    })),
-    ...groups.flatMap(({ lines, isSlow }) => lines.map(({ name }) => ({ name, isSlow }))),
-  ]
-  const sets: Record<string, string[]> = {
-    recipes: ofRecipes,
-    queue: queueLines.map(({ name }) => name),
-    groups: groupLines.map(({ name }) => name),
   }
   const named = positionals.flatMap((name) => sets[name] ?? [name])
   const known = lines.map(({ name }) => name)

@@ -1,6 +1,5 @@
 /** Recipes in sessions of `connect`: on a port of ours, and on Apache ZooKeeper. With real sockets and real time. */
 import { once } from 'node:events'
-import { setTimeout } from 'node:timers/promises'
 import { join, type App, type JoinSource, type Owner } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 
@@ -81,7 +80,7 @@ export function wireSuite(name: string, servers: () => JoinSource | Promise<Join
       const [running, seen] = [[0, 0], [] as number[]]
       const work = async ({ data }: { data: number }): Promise<void> => {
         seen.push((running[data]! += 1))
-        await setTimeout(10)
+        await queues[0]!.list({ limit: 1 })
         running[data]! -= 1
       }
       const workers = queues.map((queue) => queue.work(work, { concurrency: 3 }))

@@ -12,7 +12,8 @@ test('a small tenant does not wait for a large one, which is held to its rate', 
   const app = await join(kit.peer(1), '/shop', { clock: kit.clock })
   const [task, tenant] = [{ contact: 0 }, 'small']
   const pushed: unknown[] = []
-  const pushToCrm = (group: string | undefined, _: Task): unknown => pushed.push(group)
+  const pushToCrm = (group: string | undefined, { contact }: Task): unknown =>
+    pushed.push(`${group} ${contact}`)
   const backlog = Array.from({ length: 20 }, (_, contact) => ({
     data: { contact },
     group: 'large',
@@ -26,5 +27,5 @@ test('a small tenant does not wait for a large one, which is held to its rate', 
   sync.work(({ data, group }) => pushToCrm(group, data))
 
   await kit.advance(900)
-  expect(pushed).toEqual(['large', 'small', 'large', 'large', 'large', 'large'])
+  expect(pushed).toEqual(['large 0', 'small 0', 'large 1', 'large 2', 'large 3', 'large 4'])
 })
