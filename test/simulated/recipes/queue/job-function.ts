@@ -16,6 +16,7 @@ export function perform(
   const { world, member, clock, session } = process
   const { run, model } = world
   const { serial } = job.data
+  if (serial < 0) return world.workflows.perform(process, job)
   const startMs = clock.monotonic()
   const attempt: Attempt = { job, worker: process, certain: session.certain(), startMs }
   run.note(`member ${member.id} starts job ${serial}, attempt ${job.attempt}, token ${job.token}`)

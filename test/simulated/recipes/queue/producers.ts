@@ -20,6 +20,7 @@ export function produce(process: QueueProcess): Promise<unknown> {
     addRepeatedly,
     addReplacing,
     addByPriority,
+    addWorkflows,
   ]
   return process.member.random.pick(ways)(process)
 }
@@ -131,6 +132,10 @@ async function addByPriority(process: QueueProcess): Promise<void> {
   if (process.isWorker && rules.workerCount === 1)
     for (const [at, job] of jobs.entries()) job.urgent = jobs.slice(0, at)
   await store(process, jobs)
+}
+
+function addWorkflows(process: QueueProcess): Promise<void> {
+  return process.world.workflows.add(process)
 }
 
 function orderOf(process: QueueProcess): Order {

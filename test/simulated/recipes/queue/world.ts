@@ -5,6 +5,7 @@ import type { Run } from '../recipe.ts'
 import { drawGroupRules, type GroupRules } from './group-model.ts'
 import type { QueueModel } from './model.ts'
 import type { QueueProcess } from './process.ts'
+import type { Workflows } from './workflows.ts'
 
 /**
  * What a job does, beside what all jobs do by chance:
@@ -57,6 +58,7 @@ export interface World {
   readonly run: Run
   readonly rules: Rules
   readonly model: QueueModel
+  readonly workflows: Workflows
   /** The current process of each member. */
   readonly processes: Map<number, QueueProcess>
   /** Aborts some time after the faults. From then on, no job holds up the queue. */

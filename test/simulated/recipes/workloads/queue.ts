@@ -11,6 +11,7 @@ import { mayBeMissing, QueueModel } from '../queue/model.ts'
 import { deployDuringJob, jobsIn, operate } from '../queue/operators.ts'
 import { QueueProcess, recoveryMs } from '../queue/process.ts'
 import { addOne, dataOf, dayMs, produce } from '../queue/producers.ts'
+import { Workflows } from '../queue/workflows.ts'
 import { drawRules, ignore, type World } from '../queue/world.ts'
 import { eachSession, type Member, type Recipe, type Run, type Workload } from '../recipe.ts'
 
@@ -56,7 +57,10 @@ function begin(run: Run): Workload {
       await markAsCurrent(member)
       await Promise.all([use(), keepRunning(shared, member, clock, drained.signal)])
     },
-    onDisaster: (step) => world?.model.onDisaster(step),
+    onDisaster: (step) => {
+      world?.model.onDisaster(step)
+      world?.workflows.onDisaster(step)
+    },
     check: async (session) => {
       await using app = await join(async () => session, '/app', { clock: run.clock })
       await checkEnds(world!, app.queue('jobs'))
@@ -73,7 +77,8 @@ function worldOf(run: Run, { random, quiet }: Member): World {
     () => void run.clock.sleep(tameMs).then(() => taming.abort(), ignore),
   )
   const model = new QueueModel(run, rules)
-  return { run, rules, model, processes: new Map(), tamed: taming.signal }
+  const workflows = new Workflows(run)
+  return { run, rules, model, workflows, processes: new Map(), tamed: taming.signal }
 }
 
 /** Records that the app has no process of 0.12.0. A fault during the first joins would leave that in doubt, and the queue in format 1. */
@@ -112,7 +117,8 @@ async function keepRunning(
 }
 
 /** Waits until no job is left to run. It hurries those with a long delay, as after the second crash of their worker. */
-async function drain({ run, model, processes }: World, isAdding: () => boolean): Promise<void> {
+async function drain(world: World, isAdding: () => boolean): Promise<void> {
+  const { run, model, workflows, processes } = world
   const untilMs = run.elapsedMs() + drainMs
   const call = { timeoutMs: 2_000 }
   const isFarOff = ({ dueAt }: ListedJob): boolean =>
@@ -120,15 +126,19 @@ async function drain({ run, model, processes }: World, isAdding: () => boolean):
   while (isAdding()) await run.clock.sleep(100)
   for (;;) {
     await run.clock.sleep(2_000)
-    const { queue } = processes.get(1)!
+    const process = processes.get(1)!
+    const { queue } = process
     try {
       const counts = await queue.counts(call)
       if (counts.waiting + counts.delayed + counts.running === 0) return
       run.require(run.elapsedMs() < untilMs, `the queue drains: ${JSON.stringify(counts)}`)
       if (counts.isPaused) await queue.resume(call)
-      for (const [serial, { id }] of await jobsIn(queue, 'delayed', isFarOff)) {
-        model.onHurrying(model.jobs[serial]!)
-        await queue.retry(id, call)
+      for (const [serial, job] of await jobsIn(queue, 'delayed', isFarOff)) {
+        if (serial < 0) await workflows.hurry(process, serial, job)
+        else {
+          model.onHurrying(model.jobs[serial]!)
+          await queue.retry(job.id, call)
+        }
       }
     } catch (error) {
       // The process can end, and a session can still expire just after the faults.
@@ -137,9 +147,11 @@ async function drain({ run, model, processes }: World, isAdding: () => boolean):
   }
 }
 
-async function checkEnds({ run, model }: World, queue: QueueProcess['queue']): Promise<void> {
+async function checkEnds(world: World, queue: QueueProcess['queue']): Promise<void> {
+  const { run, model, workflows } = world
   const failed = await jobsIn(queue, 'failed')
   model.checkEnds(failed)
+  workflows.checkEnds()
   for (const job of model.jobs) {
     const { serial, options, fate, mayBeRewound } = job
     const isKept = options.keepMs !== undefined && fate === 'stored' && !failed.has(serial)

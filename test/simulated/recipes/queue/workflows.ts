@@ -1,0 +1,183 @@
+/**
+ * Jobs with steps, and their model. They share the queue and its limits with the others, but model.ts does not judge them,
+ * because nothing tells a function that its attempt was suspended. Their serials are negative.
+ *
+ * Safety: no saved step runs again, each call returns the same in every replay, and a wait gets the signal that was accepted.
+ * Liveness: only its signal ends the wait for the payment, so the queue does not drain if one is lost or wakes nobody.
+ */
+import type { ListedJob, QueueJob } from 'conclave/recipes'
+import type { DisasterStep } from '../disasters.ts'
+import type { Run } from '../recipe.ts'
+import type { JobResult, QueueProcess } from './process.ts'
+import { ignore, type JobData } from './world.ts'
+
+const timeoutsMs = { paid: 86_400_000, review: 300 }
+const sleepMs = 400
+/** Neither throws nor crashes fail a workflow. */
+const retry = { attempts: 1_000, crashes: 1_000, backoffMs: 50, maxBackoffMs: 100 }
+
+type SignalName = keyof typeof timeoutsMs
+
+interface Workflow {
+  readonly serial: number
+  readonly id: string
+  /** What each call has returned to the function. */
+  readonly returned: Map<string, unknown>
+  /** The values that were sent for each name, and what the calls of `signal` have answered. */
+  readonly sent: Record<SignalName, number[]>
+  readonly accepted: Set<SignalName>
+  readonly refused: Set<SignalName>
+  isStored: boolean
+  isFinished: boolean
+  /** A restore may have undone its add, its steps and its signals. */
+  mayBeRewound: boolean
+  /** The true time at which it first went to sleep; `-Infinity` if a jump of the clock or an operator may end that sleep. */
+  asleepMs: number | undefined
+}
+
+export class Workflows {
+  readonly #run: Run
+  readonly #all: Workflow[] = []
+  #valueCount = 0
+  #hasJumped = false
+
+  constructor(run: Run) {
+    this.#run = run
+  }
+
+  /** Adds some workflows. Their signals follow in the background, before, during or after their waits. */
+  async add(process: QueueProcess): Promise<void> {
+    const { member, clock, queue } = process
+    const flows = [this.#create(), this.#create()]
+    const jobs = flows.map(({ serial, id }) => {
+      const data: JobData = { serial, habit: 'quick', step: 0, padding: '' }
+      return { data, id, retry }
+    })
+    if ((await queue.addAll(jobs).catch(ignore)) === undefined) return
+    const send = async (flow: Workflow): Promise<void> => {
+      for (const name of ['paid', 'paid', 'review'] as const) {
+        await clock.sleep(member.random.integer(0, member.random.pick([10, 100, 700])))
+        // A short timeout loses the reply.
+        await this.#signal(process, flow, name, member.random.pick([1, 5_000, 5_000]))
+      }
+    }
+    for (const flow of flows) {
+      flow.isStored = true
+      send(flow).catch(ignore)
+    }
+  }
+
+  /** The function of the workers. */
+  async perform(process: QueueProcess, job: QueueJob<JobData>): Promise<JobResult> {
+    const flow = this.#all[-job.data.serial - 1]!
+    const step = async (name: string): Promise<void> => {
+      this.#onReturned(flow, name, await job.step(name, () => this.#act(process, flow, name)))
+    }
+    const waitFor = async (name: SignalName): Promise<void> => {
+      const { value } = await job.waitFor<number>(name, { timeoutMs: timeoutsMs[name] })
+      const isSent = value === undefined || flow.sent[name].includes(value)
+      this.#require(flow, isSent, `gets a value that was sent as ${name}`)
+      this.#onReturned(flow, name, value)
+      this.#checkSignal(flow, name)
+    }
+    const sleep = async (): Promise<void> => {
+      flow.asleepMs ??= this.#run.elapsedMs()
+      await job.sleep('cool', sleepMs)
+      const sleptMs = process.clock.monotonic() - flow.asleepMs
+      this.#require(flow, sleptMs >= sleepMs || this.#hasJumped, `sleeps for longer than ${sleptMs} ms`)
+    }
+    await step('charge')
+    await Promise.all([waitFor('paid'), step('reserve')])
+    await Promise.all([sleep(), waitFor('review')])
+    await step('ship')
+    flow.isFinished = true
+    return { serial: flow.serial }
+  }
+
+  /** Helps a workflow that has a long delay left, unless it should have been woken. */
+  async hurry(process: QueueProcess, serial: number, { step }: ListedJob): Promise<void> {
+    const flow = this.#all[-serial - 1]!
+    if (step?.type === 'waitFor') {
+      const name = step.name as SignalName
+      if (!flow.accepted.has(name) || flow.mayBeRewound) await this.#signal(process, flow, name, 2_000)
+      return
+    }
+    flow.asleepMs = -Infinity
+    await process.queue.retry(flow.id, { timeoutMs: 2_000 })
+  }
+
+  onDisaster(step: DisasterStep): void {
+    this.#hasJumped ||= step === 'jump'
+    if (step === 'restore') for (const flow of this.#all) flow.mayBeRewound = true
+  }
+
+  /** Call this once the queue is idle. */
+  checkEnds(): void {
+    for (const flow of this.#all) this.#require(flow, flow.isFinished || !flow.isStored, 'finishes')
+  }
+
+  #create(): Workflow {
+    const serial = -this.#all.length - 1
+    const flow: Workflow = {
+      serial,
+      id: `workflow ${-serial}`,
+      returned: new Map(),
+      sent: { paid: [], review: [] },
+      accepted: new Set(),
+      refused: new Set(),
+      isStored: false,
+      isFinished: false,
+      mayBeRewound: false,
+      asleepMs: undefined,
+    }
+    this.#all.push(flow)
+    return flow
+  }
+
+  /** The function of a step. Each run has a result of its own. */
+  async #act(process: QueueProcess, flow: Workflow, name: string): Promise<number> {
+    const { world, member, clock } = process
+    const { random, quiet } = member
+    this.#run.note(`member ${member.id} runs step ${name} of ${flow.id}`)
+    this.#require(flow, !flow.returned.has(name), `does not run its saved step ${name} again`)
+    const mayHarm = !quiet.aborted && random.chance(0.02)
+    if (mayHarm && world.rules.habits.includes('freezing')) clock.block(12_000)
+    else if (mayHarm && world.rules.habits.includes('deadly')) process.kill()
+    if (random.chance(0.5)) await clock.sleep(random.integer(1, 300))
+    if (random.chance(0.1)) throw new Error('the step has failed')
+    return (this.#valueCount += 1)
+  }
+
+  async #signal(
+    { member, queue }: QueueProcess,
+    flow: Workflow,
+    name: SignalName,
+    timeoutMs: number,
+  ): Promise<void> {
+    const value = (this.#valueCount += 1)
+    // The first signal of a name counts.
+    if (!flow.accepted.has(name)) flow.sent[name].push(value)
+    const isAccepted = await queue.signal(flow.id, name, value, { timeoutMs }).catch(ignore)
+    this.#run.note(`member ${member.id} signals ${name} to ${flow.id}: ${String(isAccepted)}`)
+    if (isAccepted === true) flow.accepted.add(name)
+    else if (isAccepted === false && !flow.isFinished) flow.refused.add(name)
+    this.#checkSignal(flow, name)
+  }
+
+  #onReturned(flow: Workflow, name: string, value: unknown): void {
+    const isSame = !flow.returned.has(name) || flow.returned.get(name) === value
+    this.#require(flow, isSame, `gets the same from ${name} in each replay`)
+    flow.returned.set(name, value)
+  }
+
+  #checkSignal(flow: Workflow, name: SignalName): void {
+    if (!flow.returned.has(name)) return
+    const hasTimedOut = flow.returned.get(name) === undefined
+    this.#require(flow, !(hasTimedOut && flow.accepted.has(name)), `gets its signal ${name}`)
+    this.#require(flow, hasTimedOut || !flow.refused.has(name), `gets no refused signal ${name}`)
+  }
+
+  #require({ id, mayBeRewound }: Workflow, condition: boolean, promise: string): void {
+    if (!condition && !mayBeRewound) this.#run.require(false, `${id} ${promise}`)
+  }
+}
