@@ -147,10 +147,10 @@ export class JobIndex {
     if (!mayWait || this.#entries.has(name)) this.onWatched(name, batch)
   }
 
-  /** Takes ends for granted, so that their transaction can claim the next jobs of their keys. The next state of the batch undoes it. */
+  /** Takes ends for granted, so that their transaction can claim what follows them. The next state of the batch undoes it. */
   assume(name: string, jobs: readonly Job[]): void {
     const entry = this.#entries.get(name)
-    if (entry?.links !== undefined) this.#setJobs(entry, jobs)
+    if (entry !== undefined) this.#setJobs(entry, jobs)
   }
 
   /** Returns false for a job that this worker must leave to others. */

@@ -131,7 +131,7 @@ export class WorkerPlan implements Plan {
     if (index !== undefined && workerSession !== undefined) {
       this.#freeOrphans(index)
       if (agenda.dropsHistory) this.#dropHistory(index)
-      this.#assumeKeysFree(index)
+      this.#assumeEnds(index)
       this.#beginGroups(index)
       if (this.#room.total > 0) this.#claimFrom(workerSession, index)
       this.#groups?.finish()
@@ -265,11 +265,14 @@ export class WorkerPlan implements Plan {
     }
   }
 
-  /** Lets the next jobs of the keys start whose jobs end in this transaction. */
-  #assumeKeysFree(index: JobIndex): void {
+  /** Lets what follows the ends in this transaction start in it too: the next jobs of their keys, and the hooks of failed jobs. */
+  #assumeEnds(index: JobIndex): void {
     if (this.#room.total <= 0) return
     const { ended: ends } = this.#context.claims
-    const names = ends.flatMap(({ job, place }) => (job.key === undefined ? [] : place.batch))
+    const hasSuccessor = ({ job, place, end }: Claim): boolean =>
+      job.key !== undefined ||
+      (end?.type === 'failed' && job.hook === undefined && this.#draft.job(place)?.hook === 'due')
+    const names = ends.filter(hasSuccessor).map(({ place }) => place.batch)
     for (const name of new Set(names))
       index.assume(name, [...(this.#draft.batch(name)?.jobs ?? [])])
   }
