@@ -22,6 +22,7 @@ import { sharedDataMutants } from './catalogue/shared-data.ts'
 import { sharedStorageMutants } from './catalogue/shared-storage.ts'
 import { shortcutMutants } from './catalogue/shortcuts.ts'
 import { stateMutants } from './catalogue/state.ts'
+import { stepMutants } from './catalogue/steps.ts'
 import { storedScheduleMutants } from './catalogue/stored-schedules.ts'
 import { tableMutants } from './catalogue/tables.ts'
 import { toldMutants } from './catalogue/told.ts'
@@ -53,6 +54,7 @@ export const allMutants: readonly Mutant[] = [
   ...sharedStorageMutants,
   ...shortcutMutants,
   ...stateMutants,
+  ...stepMutants,
   ...storedScheduleMutants,
   ...tableMutants,
   ...toldMutants,

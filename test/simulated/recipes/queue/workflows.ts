@@ -84,7 +84,11 @@ export class Workflows {
       flow.asleepMs ??= this.#run.elapsedMs()
       await job.sleep('cool', sleepMs)
       const sleptMs = process.clock.monotonic() - flow.asleepMs
-      this.#require(flow, sleptMs >= sleepMs || this.#hasJumped, `sleeps for longer than ${sleptMs} ms`)
+      this.#require(
+        flow,
+        sleptMs >= sleepMs || this.#hasJumped,
+        `sleeps for longer than ${sleptMs} ms`,
+      )
     }
     await step('charge')
     await Promise.all([waitFor('paid'), step('reserve')])
@@ -99,7 +103,8 @@ export class Workflows {
     const flow = this.#all[-serial - 1]!
     if (step?.type === 'waitFor') {
       const name = step.name as SignalName
-      if (!flow.accepted.has(name) || flow.mayBeRewound) await this.#signal(process, flow, name, 2_000)
+      if (!flow.accepted.has(name) || flow.mayBeRewound)
+        await this.#signal(process, flow, name, 2_000)
       return
     }
     flow.asleepMs = -Infinity
