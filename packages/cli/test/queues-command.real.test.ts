@@ -78,6 +78,28 @@ test('list shows errors as plain text on one line, and only get shows data', asy
   })
 })
 
+test('list shows the step of a job as plain text, and retry does not skip its wait', async () => {
+  const queue = (await service('/stepping')).queue('payments')
+  queue.work(async ({ step, waitFor }) => {
+    await step('charge', () => secret)
+    await waitFor('paid\u001b[2J', { timeoutMs: 3_600_000 })
+  })
+  await queue.add(1, { id: 'order' })
+  await vi.waitFor(async () => expect((await queue.counts()).awaitingSignal).toBe(1), 60_000)
+
+  const [list, retry] = [
+    await queues('list', 'payments'),
+    await queues('retry', 'payments', 'order'),
+  ]
+  expect(list.out).toMatch(/order +delayed .* waitFor paid/)
+  expect([retry.code, retry.notes]).toEqual([
+    1,
+    expect.stringContaining('waits for the signal paid'),
+  ])
+  expect(list.out + retry.notes).not.toContain('\u001b')
+  expect((await queues('get', 'payments', 'order')).out).not.toContain(secret)
+})
+
 test('list has each job once, across its pages', async () => {
   const queue = (await service('/paged')).queue('many')
   const added = await queue.addAll(Array.from({ length: 2_100 }, (_, data) => ({ data })))

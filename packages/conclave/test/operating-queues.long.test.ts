@@ -83,7 +83,7 @@ test('the counts are metrics in prom-client and OpenTelemetry', async () => {
     Object.fromEntries(Array.from(samples, ([, name, value]) => [name, Number(value)])),
   ).toEqual({
     ...{ jobs_waiting: 2, jobs_delayed: 1, jobs_running: 0, jobs_failed: 0, workers: 0, paused: 0 },
-    ...{ groups_waiting: 1, groups_largest: 2 },
+    ...{ groups_waiting: 1, groups_largest: 2, jobs_sleeping: 0, jobs_awaiting_signal: 0 },
     oldest_waiting_seconds: expect.closeTo(90, -1) as number,
     size_bytes: (await app.queue('mails/out').counts()).bytes,
     limit_bytes: 64 * 2 ** 20,
@@ -127,6 +127,32 @@ test("the dashboard's page of a queue shows the groups of its jobs, as text", as
   expect(page).toContain('groups that wait: 2, the largest with 2')
   expect(page).toMatch(/<small>group .*acme/)
   expect(page).not.toContain('<b>')
+})
+
+test('the dashboard and the metrics show where jobs with steps are, and no result', async () => {
+  // The dashboard tells delayed jobs from due ones by the machine's clock.
+  await using group = await ensemble({ peers: 1, startsAt: new Date() })
+  await using app = await shop(group)
+  const mails = app.queue<boolean>('mails/out')
+  await mails.addAll([true, true, false].map((data) => ({ data })))
+  mails.work(async ({ data, step, sleep, waitFor }) => {
+    await step('token', () => 'the-reset-token')
+    await (data ? sleep('cool', 1e9) : waitFor('<b>', { timeoutMs: 1e9 }))
+  })
+  await group.advance(1_000)
+  const pages = dashboard(group.peer(1), { authorize: () => true, writable: true })
+  const registry = new Registry()
+  register(app, registry)
+
+  const address = `http://localhost/?queue=${encodeURIComponent(path)}`
+  const page = await (await pages.fetch(new Request(address))).text()
+
+  expect(page).toMatch(/sleeps in cool.*waits for signal/s)
+  expect(page.match(/>\s*Run now/g)).toHaveLength(2)
+  expect(page).not.toMatch(/<b>|the-reset-token/)
+  expect(await registry.metrics()).toMatch(
+    /jobs_sleeping\{.*\} 2$[^]*jobs_awaiting_signal\{.*\} 1$/m,
+  )
 })
 
 test('the dashboard does not remove a job that has left the state in which it was shown', async () => {

@@ -16,7 +16,7 @@ function gauge(
   return { name: `conclave.queue.${name}`, kind: 'gauge', unit, description, read }
 }
 
-function jobs(state: QueueJobState, description: string): Gauge<QueueState> {
+function jobs(state: QueueJobState | 'sleeping', description: string): Gauge<QueueState> {
   return gauge(`jobs.${state}`, '{job}', description, (queue) => queue[state])
 }
 
@@ -25,7 +25,14 @@ const readings = new WeakMap<App, PacedReading<readonly QueueState[]>>()
 export const queueGauges: AppGauges<QueueState> = {
   metrics: [
     jobs('waiting', 'Jobs that are due, and have not started.'),
-    jobs('delayed', 'Jobs that wait for their time or for a retry.'),
+    jobs('delayed', 'Jobs that wait for their time, a retry or a signal.'),
+    jobs('sleeping', 'Delayed jobs that are in a sleep().'),
+    gauge(
+      'jobs.awaiting_signal',
+      '{job}',
+      'Delayed jobs that are in a waitFor().',
+      (one) => one.awaitingSignal,
+    ),
     jobs('running', 'Jobs that workers have claimed.'),
     jobs('failed', 'Jobs that have no attempt left.'),
     gauge(

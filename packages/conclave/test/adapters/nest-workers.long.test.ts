@@ -75,6 +75,28 @@ test('the options of the worker and of the queue apply, and so does an outer dec
   await nest.close()
 })
 
+test('a method has steps, and gets its signal', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const seen: unknown[] = []
+  class Orders {
+    @QueueWorker('orders')
+    async fulfil(job: QueueJob): Promise<void> {
+      await job.step('charge', () => seen.push('charge'))
+      seen.push(await job.waitFor('paid', { timeoutMs: 60_000 }))
+    }
+  }
+  const nest = await startNest(group, [Orders])
+  const orders = nest.get(App).queue('orders')
+
+  const { id } = await orders.add(1)
+  await group.advance(500)
+  await orders.signal(id, 'paid', 'card')
+  await group.advance(500)
+
+  expect(seen).toEqual(['charge', { timedOut: false, value: 'card' }])
+  await nest.close()
+})
+
 test('perGroup applies, and the method gets the group of its job', async () => {
   await using group = await ensemble({ peers: 1 })
   const started: unknown[] = []

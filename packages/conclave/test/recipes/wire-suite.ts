@@ -1,6 +1,13 @@
 /** Recipes in sessions of `connect`: on a port of ours, and on Apache ZooKeeper. With real sockets and real time. */
 import { once } from 'node:events'
-import { join, type App, type JoinSource, type Owner } from 'conclave/recipes'
+import {
+  join,
+  type App,
+  type JoinSource,
+  type Owner,
+  type Queue,
+  type QueueJob,
+} from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 
 /** Runs the suite on the servers that `servers` returns, as `join` takes them. */
@@ -89,6 +96,36 @@ export function wireSuite(name: string, servers: () => JoinSource | Promise<Join
 
       await Promise.all(workers.map((worker) => worker.stop()))
       expect(await queues[1]!.delete()).toBe(true)
+      await Promise.all(apps.map((app) => app.close()))
+    })
+
+    test('a job with many large steps continues in another process, and leaves no log', async () => {
+      const address = await servers()
+      const errors: unknown[] = []
+      const options = { onError: (error: unknown) => errors.push(error) }
+      const apps = await Promise.all([0, 1].map(() => join(address, '/orders', options)))
+      const [first, second] = apps.map((app) => app.queue('steps')) as [Queue, Queue]
+      let runCount = 0
+      // Nearly the largest log, and more than one transaction can hold.
+      const work = async ({ step, sleep, waitFor }: QueueJob): Promise<unknown> => {
+        const run = (): string => String((runCount += 1)).padEnd(1_000)
+        const texts = await Promise.all(Array.from({ length: 990 }, (_, at) => step(`s${at}`, run)))
+        await sleep('cool', 10)
+        return [new Set(texts).size, await waitFor('paid', { timeoutMs: 600_000 })]
+      }
+      const worker = first.work(work)
+      const result = first.run(1, { id: 'a' })
+      await expect
+        .poll(() => second.counts(), { timeout: 60_000 })
+        .toMatchObject({ awaitingSignal: 1 })
+      await worker.stop()
+      const successor = second.work(work)
+      expect(await first.signal('a', 'paid', 7)).toBe(true)
+
+      expect(await result).toEqual([990, { timedOut: false, value: 7 }])
+      expect([runCount, errors]).toEqual([990, []])
+      expect((await second.counts()).bytes).toBeLessThan(1_000)
+      await successor.stop()
       await Promise.all(apps.map((app) => app.close()))
     })
 

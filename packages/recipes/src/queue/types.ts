@@ -230,8 +230,12 @@ export interface QueueDeleteOptions extends Call {
 export interface QueueCounts {
   /** The jobs that are due, and have not started. */
   readonly waiting: number
-  /** The jobs that are not due yet, including those that wait for a retry. */
+  /** The jobs that are not due yet, including those that wait for a retry, sleep or wait for a signal. */
   readonly delayed: number
+  /** Those of the delayed jobs that are in a `sleep`. */
+  readonly sleeping: number
+  /** Those of the delayed jobs that are in a `waitFor`. */
+  readonly awaitingSignal: number
   /** The jobs that workers have claimed. */
   readonly running: number
   /** The jobs that have no attempt left. */

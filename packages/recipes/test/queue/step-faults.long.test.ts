@@ -30,25 +30,31 @@ test('after a crash, new code runs its new step and the unsaved one, and ignores
 test.each([
   { stepMs: 15_000, runs: ['first', 'second got first'] },
   { stepMs: 45_000, runs: ['first', 'second', 'second got second'] },
-])('a step that outlasts its session is saved until the next claim: %o', async ({ stepMs, runs }) => {
-  await using group = await ensemble({ peers: 1 })
-  const seen: string[] = []
-  const work = (name: string, ms: number) => async (job: QueueJob) => {
-    const by = await job.step('a', () => (seen.push(name), group.clock.sleep(ms).then(() => name)))
-    await job.sleep('b', 30_000)
-    seen.push(`${name} got ${by}`)
-  }
-  const { app } = await memberOf(group)
-  const worker = app.queue('q').work(work('first', stepMs))
-  await app.queue('q').add(1)
-  await group.advance(100)
-  await group.expireSession(await app.session())
-  ;(await memberOf(group)).app.queue('q').work(work('second', 1))
-  await group.advance(stepMs + 1_000)
-  await worker.stop()
-  await group.advance(60_000)
-  expect(seen).toEqual(runs)
-})
+])(
+  'a step that outlasts its session is saved until the next claim: %o',
+  async ({ stepMs, runs }) => {
+    await using group = await ensemble({ peers: 1 })
+    const seen: string[] = []
+    const work = (name: string, ms: number) => async (job: QueueJob) => {
+      const by = await job.step(
+        'a',
+        () => (seen.push(name), group.clock.sleep(ms).then(() => name)),
+      )
+      await job.sleep('b', 30_000)
+      seen.push(`${name} got ${by}`)
+    }
+    const { app } = await memberOf(group)
+    const worker = app.queue('q').work(work('first', stepMs))
+    await app.queue('q').add(1)
+    await group.advance(100)
+    await group.expireSession(await app.session())
+    ;(await memberOf(group)).app.queue('q').work(work('second', 1))
+    await group.advance(stepMs + 1_000)
+    await worker.stop()
+    await group.advance(60_000)
+    expect(seen).toEqual(runs)
+  },
+)
 
 test('crashes fail a job only if no step is saved between them', async () => {
   await using group = await ensemble({ peers: 1 })
@@ -58,10 +64,10 @@ test('crashes fail a job only if no step is saved between them', async () => {
   const runs: string[] = []
   queue.work(async (job) => {
     for (const name of ['a', 'b', 'c'])
-      await job.step(name, () => script[runs.push(name) - 1] === 'pass' || serve(job))
+      await job.step<unknown>(name, () => script[runs.push(name) - 1] === 'pass' || serve(job))
   })
   await queue.add(1, { id: 'x', retry: { attempts: 1, crashes: 2 } })
-  for (const _ of range(4)) {
+  for (let count = 0; count < 4; count += 1) {
     await group.advance(2_000)
     await group.expireSession(await app.session())
   }
@@ -125,7 +131,9 @@ test('signal() refuses a bad argument, and what exceeds the limits of a job', as
 
   await expect(queue.signal('many', 'more')).rejects.toThrow('the job has 250 signals')
   await expect(queue.signal('large', 'more', large)).rejects.toThrow('the limit is 1048576')
-  await expect(queue.signal('many', '')).rejects.toThrow('the name for signal() of queue q is empty')
+  await expect(queue.signal('many', '')).rejects.toThrow(
+    'the name for signal() of queue q is empty',
+  )
   await expect(queue.signal('large', 'a', () => 1)).rejects.toThrow('the value for signal()')
   expect(await queue.signal('many', 's0')).toBe(true)
 })
@@ -156,7 +164,8 @@ test('steps and signals wait for the last process of 0.12.0, and then raise the 
   await using group = await ensemble({ peers: 1 })
   const { app, errors } = await memberOf(group)
   const [queue, session] = [app.queue('q'), await app.session()]
-  const format = async () => parseSettings((await session.get(layout.root)).data, layout.root).format
+  const format = async () =>
+    parseSettings((await session.get(layout.root)).data, layout.root).format
   await createInFormat1(app)
   const old = await session.create('/shop/members/old', '{}', { mode: 'ephemeral' })
   let runCount = 0
@@ -219,5 +228,7 @@ test.each([
   }
   const cost = await costOf(small)
   expect(cost).toBeGreaterThan(10)
-  expect(await costOf({ ...small, [small.scaled]: 10 * small[small.scaled] })).toBeLessThan(12 * cost)
+  expect(await costOf({ ...small, [small.scaled]: 10 * small[small.scaled] })).toBeLessThan(
+    12 * cost,
+  )
 })

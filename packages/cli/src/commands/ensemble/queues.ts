@@ -51,8 +51,8 @@ export const queues = defineCommand({
   form: '[list|get|retry|retry-all|remove|clear|pause|resume|delete] [QUEUE] [ID]',
   flags: queueFlags,
   details: `Without a verb, it counts the jobs of the queues below a path, those in trouble first. QUEUE is the path of a queue, or
-its name if no other queue has it. list shows jobs with their errors; only get shows a job's data.
-retry gives a failed job all its attempts again, or makes a delayed one due. remove also aborts a job that is running.
+its name if no other queue has it. list shows jobs with their steps and errors; only get shows a job's data.
+retry gives a failed job all its attempts again, or makes a delayed or sleeping one due. remove also aborts a job that is running.
 retry-all retries every failed job, and clear removes every job in the state that --state names.
 delete refuses a queue that has a worker, and without --drop-jobs one that has jobs.
 The exit code of get, retry and remove is 1 if there is no such job.`,
@@ -139,7 +139,7 @@ async function listJobs(invocation: QueuesInvocation, path: string): Promise<und
     const { jobs, next } = await queue.list({ ...limits, state, after, limit: jobsPerPage })
     const heading =
       after === undefined
-        ? ['ID', 'STATE', 'ATTEMPTS', 'ADDED', 'DUE', 'KEY', 'GROUP', 'ERROR']
+        ? ['ID', 'STATE', 'ATTEMPTS', 'ADDED', 'DUE', 'KEY', 'GROUP', 'STEP', 'ERROR']
         : undefined
     if (isJson) await screen.write(jobs.map(lineOfJob).join(''))
     else if (jobs.length > 0) await screen.write(tableOf(jobs.map(rowOfJob), heading))
@@ -160,12 +160,14 @@ function rowOfJob({
   dueAt,
   key,
   group,
+  step,
   error,
   onFailed,
 }: ListedJob): readonly string[] {
   const [added, due] = [timeText(addedAt.getTime()), timeText(dueAt?.getTime())]
   const shown = onFailed === undefined ? state : `${state}, onFailed ${onFailed}`
-  return [id, shown, String(attempts), added, due, key ?? '-', group ?? '-', errorText(error)]
+  const at = step === undefined ? '-' : `${step.type} ${step.name}`
+  return [id, shown, String(attempts), added, due, key ?? '-', group ?? '-', at, errorText(error)]
 }
 
 async function get(invocation: QueuesInvocation, path: string): Promise<number | undefined> {
@@ -192,16 +194,22 @@ function changeJob(method: 'retry' | 'remove', result: string, what: string): Ru
     } = invocation
     const queue = await controlOf(invocation, path, 'write')
     if (!(await queue[method](id, limits))) {
-      if (method === 'remove' || (await queue.get(id, limits))?.state !== 'failed')
-        return refuseMissing(invocation, what)
-      screen.note(
-        `conclave: a newer job has the id of the failed job ${onOneLine(id)}; retry it once that job is gone`,
-      )
+      const refusal = method === 'retry' ? refusalOfRetry(await queue.get(id, limits)) : undefined
+      if (refusal === undefined) return refuseMissing(invocation, what)
+      screen.note(onOneLine(`conclave: ${refusal}`))
       return exitCodes.refused
     }
     await screen.write(isJson ? jsonLine({ path, id, result }) : `${result} ${onOneLine(id)}\n`)
     return undefined
   }
+}
+
+/** Explains why `retry` has returned false for a job that is failed or delayed. */
+function refusalOfRetry(job: ListedJob | undefined): string | undefined {
+  if (job?.state === 'failed')
+    return `a newer job has the id of the failed job ${job.id}; retry it once that job is gone`
+  if (job?.state !== 'delayed' || job.step?.type !== 'waitFor') return undefined
+  return `job ${job.id} waits for the signal ${job.step.name}; let the service send it, or remove the job`
 }
 
 async function retryAll(invocation: QueuesInvocation, path: string): Promise<undefined> {

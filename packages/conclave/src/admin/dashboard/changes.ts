@@ -90,10 +90,12 @@ async function changeQueue(
     (await isAsShown()) &&
     (await (action === 'retryJob' ? queue.retry(id, call) : queue.remove(id, call)))
   if (isDone) return queueHref(field('znode'), { state })
-  const problem =
-    action === 'retryJob' && (await isAsShown())
+  const refusal =
+    state === 'failed'
       ? 'A newer job has the id of this one. Retry it once that job is gone.'
-      : `This job is no longer ${state}.`
+      : 'This job waits for a signal by now.'
+  const problem =
+    action === 'retryJob' && (await isAsShown()) ? refusal : `This job is no longer ${state}.`
   throw new CoordinationError('BAD_ARGUMENT', problem)
 }
 

@@ -1,6 +1,6 @@
 /**
  * The dashboard page of one queue: its counts, the jobs in one state with their errors, and control buttons. A job's
- * data, result and progress can be credentials, so the page shows none, and replaces the pages of the queue's znodes.
+ * data, results and progress can be credentials, so the page shows none, and replaces the pages of the queue's znodes.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import {
@@ -27,6 +27,7 @@ interface Reading {
 
 /** Without a choice, the page lists the first state that has jobs. */
 const states = ['failed', 'waiting', 'running', 'delayed', 'done'] as const
+const stepWords = { step: 'at step', sleep: 'sleeps in', waitFor: 'waits for signal' }
 const pageSize = 25
 const timeoutMs = 30_000
 /** After this time, the page comes with its last reading or without one. Its script fetches the rest. */
@@ -120,12 +121,13 @@ function queuePage({ queue, state, page }: Reading, { query, isWritable }: JobQu
 /** With `writablePath`, each job gets its buttons. */
 function jobTable(jobs: readonly ListedJob[], writablePath: string | undefined): Markup {
   const rows = jobs.map((job) => {
-    const { id, key, group, attempts, addedAt, error, onFailed } = job
+    const { id, key, group, step, attempts, addedAt, error, onFailed } = job
     const hook = onFailed && html` <small>onFailed ${onFailed}</small>`
     return html`<tr>
       <td>
         ${named(id)} ${key !== undefined && html`<small>key ${named(key)}</small>`}
         ${group !== undefined && html`<small>group ${named(group)}</small>`}
+        ${step && html`<small>${stepWords[step.type]} ${named(step.name)}</small>`}
       </td>
       ${cell('Added', [moment(addedAt.getTime(), 'seconds'), laterTime(job)])}
       ${cell('Attempts', [attempts, error && html` <small class="bad">${errorText(error)}</small>`, hook])}
@@ -147,15 +149,17 @@ function jobTable(jobs: readonly ListedJob[], writablePath: string | undefined):
   </table>`
 }
 
-function laterTime({ state, dueAt, endedAt }: ListedJob): Content {
-  const [words, time] = state === 'delayed' ? ['due', dueAt] : ['ended', endedAt]
+function laterTime({ state, step, dueAt, endedAt }: ListedJob): Content {
+  const due = step?.type === 'waitFor' ? 'times out' : 'due'
+  const [words, time] = state === 'delayed' ? [due, dueAt] : ['ended', endedAt]
   return time && html` <small>${words} ${moment(time.getTime(), 'seconds')}</small>`
 }
 
-function jobButtons({ id, state }: ListedJob, znode: string): Markup {
+function jobButtons({ id, state, step }: ListedJob, znode: string): Markup {
   // As JSON, because a browser changes the line breaks and NULs of a field.
   const fields = { znode, id: JSON.stringify(id), state }
-  const retry = { failed: 'Retry', delayed: 'Run now' }[state as string]
+  const delayed = step?.type === 'waitFor' ? undefined : 'Run now'
+  const retry = { failed: 'Retry', delayed }[state as string]
   return html`<div class="buttons">
     ${retry !== undefined && actionButton(retry, 'retryJob', fields)}
     ${actionButton('Remove', 'removeJob', fields)}

@@ -48,7 +48,15 @@ export async function countJobsBy(
   const { isPaused, maxBytes } = isSetUp(root)
     ? parseSettings(root.data, layout.root)
     : defaultSettings
-  const counts = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 }
+  const counts = {
+    waiting: 0,
+    delayed: 0,
+    sleeping: 0,
+    awaitingSignal: 0,
+    running: 0,
+    failed: 0,
+    done: 0,
+  }
   let [bytes, oldestMs] = [0, Infinity]
   const byGroup = new Map<string, number>()
   if (isSetUp(root)) {
@@ -59,6 +67,8 @@ export async function countJobsBy(
         const state = stateOf(job, batch.createdMs, nowMs)
         bytes += weightOf(job)
         if (state !== undefined) counts[state] += 1
+        if (state === 'delayed' && job.step?.type === 'sleep') counts.sleeping += 1
+        if (state === 'delayed' && job.step?.type === 'waitFor') counts.awaitingSignal += 1
         if (state !== 'waiting') continue
         oldestMs = Math.min(oldestMs, dueMsOf(job, batch.createdMs))
         if (job.group !== undefined) byGroup.set(job.group, (byGroup.get(job.group) ?? 0) + 1)
