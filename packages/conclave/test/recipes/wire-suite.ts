@@ -10,8 +10,12 @@ import {
 } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 
-/** Runs the suite on the servers that `servers` returns, as `join` takes them. */
-export function wireSuite(name: string, servers: () => JoinSource | Promise<JoinSource>): void {
+/** Runs the suite on the servers that `servers` returns, as `join` takes them. `isOld` for a ZooKeeper before 3.6. */
+export function wireSuite(
+  name: string,
+  servers: () => JoinSource | Promise<JoinSource>,
+  isOld = false,
+): void {
   describe(`recipes ${name}`, () => {
     test('members share partitions, a value and a counter', async () => {
       const address = await servers()
@@ -82,6 +86,11 @@ export function wireSuite(name: string, servers: () => JoinSource | Promise<Join
       const apps = await Promise.all([0, 1].map(() => join(address, '/tenants', options)))
       const perGroup = { maxRunning: 2, rate: { limit: 8, windowMs: 200 } }
       const queues = apps.map((app) => app.queue<number>('sync', { perGroup }))
+      if (isOld) {
+        await expect(queues[0]!.add(0)).rejects.toThrow(/perGroup .* needs ZooKeeper 3\.6/)
+        await Promise.all(apps.map((app) => app.close()))
+        return
+      }
       // One batch for each job, so that only the fences make the workers conflict.
       for (let at = 0; at < 40; at += 1) await queues[0]!.add(at % 2, { group: `a/${at % 2}` })
       const [running, seen] = [[0, 0], [] as number[]]
