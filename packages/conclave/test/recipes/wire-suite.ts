@@ -82,8 +82,10 @@ export function wireSuite(
     test('the groups of a queue keep their limits in two processes, and leave no window', async () => {
       const address = await servers()
       const errors: unknown[] = []
-      const options = { onError: (error: unknown) => errors.push(error) }
-      const apps = await Promise.all([0, 1].map(() => join(address, '/tenants', options)))
+      const onError = (error: unknown): unknown => errors.push(error)
+      const apps = await Promise.all(
+        ['a', 'b'].map((id) => join(address, '/tenants', { id, onError })),
+      )
       const perGroup = { maxRunning: 2, rate: { limit: 8, windowMs: 200 } }
       const queues = apps.map((app) => app.queue<number>('sync', { perGroup }))
       if (isOld) {
