@@ -52,16 +52,14 @@ export class AttemptSteps {
   readonly #log: AttemptLog
   readonly #usedKeys = new Set<string>()
   #waitCount = 0
-  /** The steps whose functions run, and the one that the job shows. */
+  /** The steps whose functions run. */
   readonly #running = new Set<QueueStep>()
-  #shown: QueueStep | undefined
 
   constructor(host: StepHost, attempt: StepAttempt) {
     this.#host = host
     this.#attempt = attempt
     this.#log = new AttemptLog(host, attempt.claim)
     this.calls = new StepCalls(host.owner.state.timers, attempt.interrupt)
-    host.begin(this)
   }
 
   get hasSaved(): boolean {
@@ -105,18 +103,17 @@ export class AttemptSteps {
     })
   }
 
-  /** Publishes the step that runs, if that has changed. */
+  /** Publishes the oldest step that runs. */
   show(): void {
     const current = (): QueueStep | undefined => this.#running.values().next().value
-    if (current() === undefined || current() === this.#shown) return
-    this.#shown = current()
+    if (current() === undefined) return
     this.#host.write(showStep(this.#attempt.claim, current)).catch(() => undefined)
   }
 
   /** Notes that the attempt has ended. */
   close({ type }: End): void {
     this.calls.close()
-    this.#host.end(this)
+    this.#host.forget(this)
     if (type === 'suspended') this.#log.keep()
   }
 
@@ -174,6 +171,7 @@ export class AttemptSteps {
     const { binding, signal, supervisor } = this.#attempt
     let data: Uint8Array
     this.#running.add(step)
+    this.#host.showLater(this)
     try {
       const returned = callingStep.begin(step, fn)
       // The function may reuse a value that it returns at once.
@@ -207,7 +205,8 @@ export class AttemptSteps {
   }
 
   #save(key: string, data: Uint8Array, wakeMs?: number): Promise<Entry> {
-    this.#shown = undefined
+    // The save takes the step off the job.
+    if (this.#running.size > 0) this.#host.showLater(this)
     return this.#log.save(key, data, wakeMs)
   }
 

@@ -32,13 +32,13 @@ export interface StepOwner {
 
 /** An attempt that uses steps. */
 interface Showable {
-  /** Publishes its current step, if that has changed. */
+  /** Publishes its current step. */
   show(): void
 }
 
 export class StepHost {
   readonly owner: StepOwner
-  readonly #attempts = new TransientSet<Showable>()
+  readonly #unshown = new TransientSet<Showable>()
   /** By session, because a restore can undo entries. */
   readonly #copies = new WeakMap<Session, LRUCache<string, LogCopy>>()
   #cancelTimer: (() => void) | undefined
@@ -49,15 +49,21 @@ export class StepHost {
     this.owner = owner
   }
 
-  /** Notes an attempt that has called its first step. */
-  begin(attempt: Showable): void {
-    this.#attempts.add(attempt)
-    if (this.#cancelTimer === undefined) this.#showLater()
+  /** Notes an attempt whose current step has changed. A write for each step would double their cost, so only those that last are shown. */
+  showLater(attempt: Showable): void {
+    this.#unshown.add(attempt)
+    this.#cancelTimer ??= unbound(() =>
+      startTimer(this.owner.state.timers, showEveryMs, () => {
+        const attempts = [...this.#unshown]
+        for (const one of attempts) this.forget(one)
+        for (const one of attempts) one.show()
+      }),
+    )
   }
 
-  end(attempt: Showable): void {
-    this.#attempts.delete(attempt)
-    if (this.#attempts.size > 0) return
+  forget(attempt: Showable): void {
+    this.#unshown.delete(attempt)
+    if (this.#unshown.size > 0) return
     this.#cancelTimer?.()
     this.#cancelTimer = undefined
   }
@@ -111,14 +117,5 @@ export class StepHost {
         await state.timers.sleep(refusals.pauseMs)
       }
     }
-  }
-
-  /** A write for each step would double their cost, so only those that last are shown. */
-  #showLater(): void {
-    const show = (): void => {
-      for (const attempt of this.#attempts) attempt.show()
-      this.#showLater()
-    }
-    this.#cancelTimer = unbound(() => startTimer(this.owner.state.timers, showEveryMs, show))
   }
 }
