@@ -16,6 +16,7 @@ import { groups } from './lines/all-lines.ts'
 import { compareMemory, memoryLines } from './memory/compare-memory.ts'
 import { describeMachine } from './report/machine.ts'
 import { compareOptions, type CompareOptions } from './options.ts'
+import { compareSteps, stepLines } from './steps/compare-steps.ts'
 import { compareQueues } from './queue/compare-queues.ts'
 import { queueLines } from './queue/queue-lines.ts'
 import { compareRecipes } from './recipes/compare-recipes.ts'
@@ -102,6 +103,7 @@ for (const [kind, lines, measure] of [
   ['backlogs', backlogLines, compareBacklogs],
   ['queues', queueLines, compareQueues],
   ['groups', groupLines, compareGroups],
+  ['steps', stepLines, compareSteps],
   ['scale', scaleLines, compareScale],
   ['requests', groups.flatMap((group) => group.lines), compare],
 ] as const) {

@@ -2,17 +2,25 @@
 import type { ReplicaOptions } from 'conclave'
 import { join, type Work } from 'conclave/recipes'
 import { serveQueue, type Payload } from './queue-process.ts'
+import { threeSteps } from './three-steps.ts'
 
 serveQueue(async (options: ReplicaOptions) => {
   const app = await join(options, '/bench')
-  return (name, { slots, maxPerGroup }) => {
+  return (name, { slots, maxPerGroup, hasSteps }) => {
     const perGroup = maxPerGroup === undefined ? undefined : { maxRunning: maxPerGroup }
     const queue = app.queue<Payload>(name, { maxBytes: 2 ** 30, perGroup })
     let worker: Work | undefined
     return {
       add: ({ data, id }) => queue.add(data, { id }),
       addAll: (jobs) => queue.addAll(jobs),
-      work: (fn) => void (worker = queue.work(({ data }) => fn(data), { concurrency: slots })),
+      work(fn) {
+        worker = queue.work(
+          ({ data, step }) => (hasSteps ? threeSteps(step, data, fn) : fn(data)),
+          {
+            concurrency: slots,
+          },
+        )
+      },
       counts: () => queue.counts(),
       list: () => queue.list({ state: 'delayed', limit: 100 }),
       close: async () => worker?.stop(),

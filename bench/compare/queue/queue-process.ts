@@ -25,6 +25,8 @@ export interface BenchLimits {
   /** The number of jobs that run at a time in one process, and in one group. */
   readonly slots: number
   readonly maxPerGroup?: number | undefined
+  /** Whether each job is that of three-steps.ts. */
+  readonly hasSteps?: boolean
 }
 
 /** One queue of either system. Finished jobs are deleted. */

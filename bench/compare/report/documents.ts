@@ -15,6 +15,7 @@ export function writeDocuments({
   backlogs,
   queues,
   groups,
+  steps,
   scale,
   memory,
   zones,
@@ -28,6 +29,7 @@ export function writeDocuments({
     replaceTable('<!-- Written by bench compare: backlogs -->\n\n', backlogs)
   if (queues !== undefined) replaceTable('<!-- Written by bench compare: queues -->\n\n', queues)
   if (groups !== undefined) replaceTable('<!-- Written by bench compare: groups -->\n\n', groups)
+  if (steps !== undefined) replaceTable('<!-- Written by bench compare: steps -->\n\n', steps)
   if (scale !== undefined)
     replaceTable('<!-- Written by bench compare: scale -->\n\n', scale, figures)
   if (memory !== undefined) replaceTable('<!-- Written by bench compare: memory -->\n\n', memory)

@@ -31,6 +31,7 @@ export interface Results {
   backlogs?: Comparison
   queues?: Comparison
   groups?: Comparison
+  steps?: Comparison
   scale?: Comparison
   memory?: Comparison
   /** The recipes with `--zones`. */
