@@ -2,11 +2,15 @@
  * A service whose jobs are workflows of DBOS, with three steps. It polls its queue every 10 ms, because the default of a
  * second would leave its slots empty.
  */
-import { DBOS } from '@dbos-inc/dbos-sdk'
+import { createRequire } from 'node:module'
+import type * as Sdk from '@dbos-inc/dbos-sdk'
 import { serveQueue, type BenchJob, type Payload } from '../queue/queue-process.ts'
 import { threeSteps } from '../queue/three-steps.ts'
 
 type Perform = (data: Payload) => Promise<void>
+
+// It cannot be bundled, because it requires optional packages that are not installed.
+const { DBOS } = createRequire(import.meta.url)('@dbos-inc/dbos-sdk') as typeof Sdk
 
 /** DBOS starts a workflow as soon as it is enqueued. So the first ones wait here, until the backlog is complete. */
 let gate = Promise.withResolvers<Perform>()
