@@ -113,8 +113,10 @@ export function wireSuite(
     test('a job with many large steps continues in another process, and leaves no log', async () => {
       const address = await servers()
       const errors: unknown[] = []
-      const options = { onError: (error: unknown) => errors.push(error) }
-      const apps = await Promise.all([0, 1].map(() => join(address, '/orders', options)))
+      const onError = (error: unknown): unknown => errors.push(error)
+      const apps = await Promise.all(
+        ['a', 'b'].map((id) => join(address, '/orders', { id, onError })),
+      )
       const [first, second] = apps.map((app) => app.queue('steps')) as [Queue, Queue]
       let runCount = 0
       // Nearly the largest log, and more than one transaction can hold.
