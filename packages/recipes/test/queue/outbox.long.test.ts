@@ -1,4 +1,5 @@
 /** Jobs that are added with `tx`, on a table in memory. The package `conclave` tests the SQL. */
+import { overview } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { MemoryOutbox, type Carrier } from '../../../../test/support/postgres/memory-outbox.ts'
@@ -304,6 +305,24 @@ describe('the outbox', () => {
     expect(seen).toEqual([1, 2])
     expect(first.errors).toEqual(['outbox: Error: the database is down'])
     expect(first.problems()).toEqual(['outbox'])
+  })
+
+  test('reports a lasting failure once, and recovers, if no other process can sweep', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const table = new MemoryOutbox()
+    const { app, queue, before, errors, problems } = await processOn(group, table)
+    const seen = collect(queue)
+    await queue.add(0, { tx: table.begin().tx })
+    before.take = refuse
+    await commit(table, queue, 1)
+    await group.advance(90_000)
+    expect([errors.length, problems(), app.health().ok]).toEqual([1, ['outbox of queue q'], true])
+
+    delete before.take
+    await group.advance(2_000)
+    expect([seen, problems()]).toEqual([[1], []])
+    const { groups, locks } = await overview(await app.session())
+    expect([groups.map(({ path }) => path), locks]).toEqual([['/shop'], []])
   })
 
   test('lets adds give up early while its setup waits for a connection, and finishes that later', async () => {

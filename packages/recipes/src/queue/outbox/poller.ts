@@ -17,8 +17,8 @@ import type { OutboxTable } from './outbox-table.ts'
 import { SweeperElection } from './sweeper-election.ts'
 
 const pause = { fromMs: 8, upToMs: 1_000 }
-/** For this long after its last add, a process does not rely on the sweeper. */
-const afterAddMs = 30_000
+/** For this long after its last add, or its resignation, a process does not rely on the sweeper. */
+const ownPollsMs = 30_000
 /** The limit of each request of a poll, and that of the whole last poll in `close()`. */
 const limits = { requestMs: 10_000, lastPollMs: 1_000 }
 const names = {
@@ -35,8 +35,10 @@ export class Poller {
   readonly #mover: Mover
   readonly #election: SweeperElection
   readonly #wakeup: Wakeup
-  /** Local times: that of the last add, and until when each queue is left alone that has refused its rows. */
+  /** All of these are local times. */
   #addedMs = -Infinity
+  #resignedMs = -Infinity
+  /** Until when each queue is left alone that has refused its rows. */
   readonly #refusingUntilMs = new Map<string, number>()
 
   constructor(host: QueueHost, layout: OutboxLayout, store: OutboxStore, mover: Mover) {
@@ -68,11 +70,16 @@ export class Poller {
     return localMsOf(this.#timers) - this.#addedMs
   }
 
+  get #shouldPoll(): boolean {
+    const latestMs = Math.max(this.#addedMs, this.#resignedMs)
+    return this.#election.isSweeper || localMsOf(this.#timers) <= latestMs + ownPollsMs
+  }
+
   async #run(flushed: AbortSignal): Promise<void> {
     const { closing } = this.#host.sessions
     closing.onAbort(this.#wakeup.wake)
     while (!closing.aborted) {
-      if (!this.#election.isSweeper && this.#sinceAddMs > afterAddMs) {
+      if (!this.#shouldPoll) {
         await this.#idle()
         continue
       }
@@ -84,7 +91,7 @@ export class Poller {
       const pauseMs = Math.min(this.#sinceAddMs / 4, pause.upToMs) - pause.fromMs
       if (pauseMs > 0) await this.#wakeup.wait(this.#timers.now() + pauseMs)
     }
-    if (this.#sinceAddMs <= afterAddMs) await this.#pollLast(flushed)
+    if (this.#sinceAddMs <= ownPollsMs) await this.#pollLast(flushed)
   }
 
   /** Waits until this process adds a job or becomes the sweeper. Meanwhile the obstacles are the sweeper's to report. */
@@ -145,7 +152,9 @@ export class Poller {
   #onFailure(name: string, error: unknown, over: Abortable): void {
     if (over.aborted) return
     this.obstacles.note(name, error)
-    if (this.obstacles.isReported(name)) this.#election.resign()
+    if (!this.#election.isSweeper || !this.obstacles.isReported(name)) return
+    this.#resignedMs = localMsOf(this.#timers)
+    this.#election.resign()
   }
 
   #limited<T>(over: Abortable, request: (signal: AbortSignal) => Promise<T>): Promise<T> {

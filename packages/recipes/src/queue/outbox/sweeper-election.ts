@@ -61,7 +61,6 @@ export class SweeperElection {
 
   /** Lets another process try, which may have a password or a privilege that this one lacks. */
   resign(): void {
-    if (!this.isSweeper) return
     this.#shouldResign = true
     this.#wakeup.wake()
   }
