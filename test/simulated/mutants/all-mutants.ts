@@ -14,6 +14,7 @@ import { memberMutants } from './catalogue/members.ts'
 import { memoryMutants } from './catalogue/memory.ts'
 import { returnMutants, moveMutants } from './catalogue/moves.ts'
 import { namespaceMutants } from './catalogue/namespace.ts'
+import { outboxMutants } from './catalogue/outbox.ts'
 import { ownMutants } from './catalogue/own.ts'
 import { queueGroupMutants } from './catalogue/queue-groups.ts'
 import { readLeaseMutants } from './catalogue/read-leases.ts'
@@ -46,6 +47,7 @@ export const allMutants: readonly Mutant[] = [
   ...returnMutants,
   ...moveMutants,
   ...namespaceMutants,
+  ...outboxMutants,
   ...ownMutants,
   ...queueGroupMutants,
   ...readLeaseMutants,

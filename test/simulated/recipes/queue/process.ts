@@ -1,6 +1,7 @@
 /** One process of a member, from its `join` until it is closed or killed. job-function.ts has what its worker does. */
+import { join } from '@conclave/recipes'
 import type { Session } from 'conclave'
-import { join, type App, type Queue } from 'conclave/recipes'
+import type { App, Queue } from 'conclave/recipes'
 import type { BlockingClock } from '../blocking-clock.ts'
 import type { Member } from '../recipe.ts'
 import { never, perform } from './job-function.ts'
@@ -58,11 +59,9 @@ export class QueueProcess implements Worker {
     const { clock, member } = this
     const { maxRunning, rate, groups, concurrency, retry } = this.world.rules
     const onError = (_: unknown, work: string): void => void this.reports.push(work)
-    this.#app = await join(() => this.#connect(), '/app', {
-      clock,
-      entropy: member.entropy,
-      onError,
-    })
+    const openOutbox = async () => this.world.database.connect(member, clock, this.alive)
+    const options = { clock, entropy: member.entropy, onError }
+    this.#app = await join(() => this.#connect(), '/app', options, { peer: undefined, openOutbox })
     const factor = this.isWorker ? 1 : 10
     this.queue = this.#app.queue('jobs', {
       maxRunning: maxRunning && maxRunning * factor,

@@ -8,7 +8,7 @@ import { ignore, type Habit, type JobData } from './world.ts'
 /** Longer than a run, even if its clocks jump. */
 export const dayMs = 86_400_000
 
-type Order = AddOptions & { readonly habit: Habit }
+export type Order = AddOptions & { readonly habit: Habit }
 
 export function produce(process: QueueProcess): Promise<unknown> {
   const ways = [
@@ -155,7 +155,7 @@ export function newId({ world }: QueueProcess): string {
   return `job ${world.model.jobs.length}`
 }
 
-function announce({ world, member }: QueueProcess, orders: readonly Order[]): ModelJob[] {
+export function announce({ world, member }: QueueProcess, orders: readonly Order[]): ModelJob[] {
   const jobs = world.model.onAdding(orders)
   const shown = jobs.map(({ serial, habit, options }) => ({ serial, habit, ...options }))
   world.run.note(`member ${member.id} adds ${JSON.stringify(shown)}`)

@@ -2,6 +2,7 @@
 import type { Random } from '@conclave/sim'
 import type { QueueRate, QueueRetryOptions } from 'conclave/recipes'
 import type { Run } from '../recipe.ts'
+import type { Database } from './database.ts'
 import { drawGroupRules, type GroupRules } from './group-model.ts'
 import type { QueueModel } from './model.ts'
 import type { QueueProcess } from './process.ts'
@@ -59,6 +60,7 @@ export interface World {
   readonly rules: Rules
   readonly model: QueueModel
   readonly workflows: Workflows
+  readonly database: Database
   /** The current process of each member. */
   readonly processes: Map<number, QueueProcess>
   /** Aborts some time after the faults. From then on, no job holds up the queue. */

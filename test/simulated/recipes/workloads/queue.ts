@@ -7,10 +7,12 @@
 import { CoordinationError } from 'conclave'
 import { join, type ListedJob } from 'conclave/recipes'
 import { BlockingClock } from '../blocking-clock.ts'
+import { Database } from '../queue/database.ts'
 import { mayBeMissing, QueueModel } from '../queue/model.ts'
 import { deployDuringJob, jobsIn, operate } from '../queue/operators.ts'
 import { QueueProcess, recoveryMs } from '../queue/process.ts'
 import { addOne, dataOf, dayMs, produce } from '../queue/producers.ts'
+import { addInTransaction } from '../queue/transactions.ts'
 import { Workflows } from '../queue/workflows.ts'
 import { drawRules, ignore, type World } from '../queue/world.ts'
 import { eachSession, type Member, type Recipe, type Run, type Workload } from '../recipe.ts'
@@ -42,6 +44,7 @@ function begin(run: Run): Workload {
           await (isFirst ? addOne : produce)(process)
           isFirst = false
           if (random.chance(0.25)) await operate(process)
+          else if (random.chance(0.4)) await addInTransaction(process)
         }
         addingCount -= 1
         if (id !== 1) return
@@ -60,6 +63,7 @@ function begin(run: Run): Workload {
     onDisaster: (step) => {
       world?.model.onDisaster(step)
       world?.workflows.onDisaster(step)
+      world?.database.onDisaster(step)
     },
     check: async (session) => {
       await using app = await join(async () => session, '/app', { clock: run.clock })
@@ -77,8 +81,8 @@ function worldOf(run: Run, { random, quiet }: Member): World {
     () => void run.clock.sleep(tameMs).then(() => taming.abort(), ignore),
   )
   const model = new QueueModel(run, rules)
-  const workflows = new Workflows(run)
-  return { run, rules, model, workflows, processes: new Map(), tamed: taming.signal }
+  const [workflows, database] = [new Workflows(run), new Database()]
+  return { run, rules, model, workflows, database, processes: new Map(), tamed: taming.signal }
 }
 
 /** Records that the app has no process of 0.12.0. A fault during the first joins would leave that in doubt, and the queue in format 1. */
@@ -118,7 +122,7 @@ async function keepRunning(
 
 /** Waits until no job is left to run. It hurries those with a long delay, as after the second crash of their worker. */
 async function drain(world: World, isAdding: () => boolean): Promise<void> {
-  const { run, model, workflows, processes } = world
+  const { run, model, workflows, database, processes } = world
   const untilMs = run.elapsedMs() + drainMs
   const call = { timeoutMs: 2_000 }
   const isFarOff = ({ dueAt }: ListedJob): boolean =>
@@ -129,8 +133,9 @@ async function drain(world: World, isAdding: () => boolean): Promise<void> {
     const process = processes.get(1)!
     const { queue } = process
     try {
-      const counts = await queue.counts(call)
-      if (counts.waiting + counts.delayed + counts.running === 0) return
+      const rowCount = database.table.rows.length
+      const counts = { ...(await queue.counts(call)), rowCount }
+      if (rowCount + counts.waiting + counts.delayed + counts.running === 0) return
       run.require(run.elapsedMs() < untilMs, `the queue drains: ${JSON.stringify(counts)}`)
       if (counts.isPaused) await queue.resume(call)
       for (const [serial, job] of await jobsIn(queue, 'delayed', isFarOff)) {

@@ -1,0 +1,25 @@
+/** Mutants of the outbox of queues: a committed row that becomes two jobs, or none. */
+import { failing, type Mutant } from '../mutant.ts'
+
+const file = 'packages/recipes/src/queue/writing/moves.ts'
+const found = failing('test/simulated/recipes/queue-seeds', 'a queue agrees with its model')
+
+export const outboxMutants: readonly Mutant[] = [
+  {
+    id: 'X3300',
+    bug: 'a mover adds the jobs of its rows, although another move has come between',
+    expects: [],
+    edits: [{ file, from: 'if (!isUnchanged || draft', to: 'if (draft' }],
+    found,
+  },
+  {
+    id: 'X3301',
+    bug: 'a move records all of its rows, and adds the job of only the first',
+    expects: [],
+    edits: [
+      { file, from: 'addJobs(rows.map(', to: 'addJobs(rows.slice(0, 1).map(' },
+      { file, from: 'rows.slice(0, admitted.placed.length)', to: 'rows' },
+    ],
+    found,
+  },
+]
