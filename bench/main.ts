@@ -5,5 +5,6 @@ await runNamed('bench', {
   engine: ['bench/engine.ts', 'the parts of a peer, and whole ensembles'],
   compare: ['bench/compare/main.ts', 'beside Apache ZooKeeper, etcd, Redis and PostgreSQL'],
   direct: ['bench/direct.ts', 'direct channels'],
+  transactions: ['bench/transactions.ts', 'jobs in SQL transactions'],
   pair: ['bench/pair.ts', 'the pauses of two replicas'],
 })
