@@ -34,7 +34,7 @@ await runNamed('suite', {
   install: ['test/package/install/run.ts', 'every way to install the package'],
   hosts: ['test/package/install/every-host.ts', 'other runtimes, and development servers'],
   binary: ['test/package/binary/run.ts', 'the result of npm run build:binary'],
-  libraries: ['test/system/acceptance/stores/libraries.ts', 'the suites of Verrou and mqemitter'],
+  libraries: ['test/system/acceptance/stores/libraries.ts', 'Verrou, mqemitter, and SQL libraries'],
   dashboard: ['test/package/dashboard/run.ts', 'the dashboard in Chromium'],
   manual: ['test/package/manual/run.ts', 'the links, search and layout of the site'],
   listed: ['test/system/acceptance/run.ts', 'listed members and their recipes under faults'],

@@ -1,4 +1,4 @@
-/** `npm run suite -- libraries`: the suites that Verrou and mqemitter ship, through examples/libraries on three peers. */
+/** `npm run suite -- libraries`: the suites that Verrou and mqemitter ship, through examples/libraries on three peers, and transactions.ts. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -9,6 +9,7 @@ import { join, type App } from 'conclave/recipes'
 import { sharedEmitter } from '../../../../examples/libraries/mqemitter.ts'
 import { verrouStore } from '../../../../examples/libraries/verrou.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
+import './transactions.ts'
 
 const folder = mkdtempSync(`${tmpdir()}/conclave-libraries-`)
 const ensemble = (await freePorts(3)).map((port, at) => ({ id: at + 1, host: '127.0.0.1', port }))
