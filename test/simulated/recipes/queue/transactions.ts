@@ -4,7 +4,7 @@
  */
 import { CoordinationError } from 'conclave'
 import type { QueueProcess } from './process.ts'
-import { announce, dataOf, dayMs, newId, type Order } from './producers.ts'
+import { announce, dataOf, dayMs, groupOf, newId, type Order } from './producers.ts'
 import { ignore } from './world.ts'
 
 export async function addInTransaction(process: QueueProcess): Promise<void> {
@@ -41,6 +41,7 @@ function ordersOf(process: QueueProcess): Order[] {
   if (random.chance(0.3)) return [{ habit: 'quick', id: newId(process), keepMs: dayMs }]
   return Array.from({ length: random.integer(1, 5) }, () => ({
     habit: 'quick',
+    group: groupOf(process),
     key: random.chance(0.3) ? random.pick(['committed a', 'committed b']) : undefined,
   }))
 }
