@@ -16,7 +16,7 @@ try {
   const pair = await startPair(await benchLaunch('transactions-process.ts'), joining, endings)
   /** Returns the waits of jobs that the follower adds, one at a time. */
   const measure = async (count: number, openMs: number): Promise<number[]> => {
-    const commits = await pair.at(-1)!.ask<Times>({ type: 'add', count, openMs })
+    const commits = (await pair[1]?.ask<Times>({ type: 'add', count, openMs })) ?? []
     const starts = new Map<string, number>()
     while (starts.size < count) {
       await sleep(100)
@@ -26,14 +26,14 @@ try {
           starts.set(id, ms)
         }
     }
-    return commits.map(([id, ms]) => starts.get(id)! - ms).sort((a, b) => a - b)
+    return commits.map(([id, ms]) => (starts.get(id) ?? NaN) - ms).sort((a, b) => a - b)
   }
 
   await measure(warmUpCount, 0)
   console.log("| from COMMIT to the job's start | median | p99 |\n|---|--:|--:|")
   for (const openMs of [0, 100]) {
     const waits = await measure(Number(values.jobs), openMs)
-    const figures = [median(waits), waits[Math.ceil(0.99 * waits.length) - 1]!]
+    const figures = [median(waits), waits[Math.ceil(0.99 * waits.length) - 1] ?? NaN]
     const title = openMs === 0 ? 'COMMIT right after add' : `COMMIT ${openMs} ms after add`
     console.log(`| ${title} | ${figures.map((ms) => `${ms.toFixed(1)} ms`).join(' | ')} |`)
   }

@@ -54,6 +54,7 @@ const ways: Record<string, () => Promise<App>> = {
     return join({ ensemble, secret, replica: false }, '/shop', quiet)
   },
   async NestJS() {
+    // oxlint-disable-next-line typescript/no-extraneous-class
     class Shop {}
     Module({ imports: [ConclaveModule.forRoot({ path: '/shop', source, join: quiet })] })(Shop)
     const app = closing(await NestFactory.createApplicationContext(Shop, { logger: false })).get(

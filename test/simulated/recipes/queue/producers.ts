@@ -67,7 +67,10 @@ function addBehindBacklog(process: QueueProcess): Promise<unknown> {
   return store(process, jobs)
 }
 
-export function groupOf({ world: { rules }, member: { random } }: QueueProcess): string | undefined {
+export function groupOf({
+  world: { rules },
+  member: { random },
+}: QueueProcess): string | undefined {
   return rules.groups && random.chance(0.8) ? random.pick(rules.groups.names) : undefined
 }
 
