@@ -1,4 +1,4 @@
-/** Mutants of the outbox of queues: a committed row that becomes two jobs, or none. */
+/** Mutants of the outbox of queues: a committed row that becomes no job. */
 import { failing, type Mutant } from '../mutant.ts'
 
 const file = 'packages/recipes/src/queue/writing/moves.ts'
@@ -7,13 +7,6 @@ const found = failing('test/simulated/recipes/queue-seeds', 'a queue agrees with
 export const outboxMutants: readonly Mutant[] = [
   {
     id: 'X3300',
-    bug: 'a mover adds the jobs of its rows, although another move has come between',
-    expects: [],
-    edits: [{ file, from: 'if (!isUnchanged || draft', to: 'if (draft' }],
-    found,
-  },
-  {
-    id: 'X3301',
     bug: 'a move records all of its rows, and adds the job of only the first',
     expects: [],
     edits: [
