@@ -211,7 +211,7 @@ long_pair() {
 short_queue() {
   for_fleets
   tools runc:runc
-  suite 900 queue --short rollout $(pick 1 faults full-of-{small,large})
+  suite 900 queue --short rollout workflows $(pick 1 faults full-of-{small,large})
 }
 
 long_queue() {

@@ -14,6 +14,8 @@ export type Notice = { readonly atMs: number } & (
   | { readonly type: 'count'; readonly count: number; readonly calledMs: number }
   /** A read has returned this value of the counter. */
   | { readonly type: 'seen'; readonly count: number }
+  /** A step of an order's workflow has returned this value, so it is saved. */
+  | { readonly type: 'step'; readonly order: number; readonly name: string; readonly value: string }
   | { readonly type: 'failure' | 'warning'; readonly code: unknown; readonly message: string }
 )
 

@@ -1,0 +1,102 @@
+/** Workflows of many tenants, added in transactions of which a tenth roll back, through a rollout, kills and an outage of the database. */
+import assert from 'node:assert/strict'
+import type { QueueCounts } from 'conclave/recipes'
+import { sleep, until } from '../../../support/processes/waiting.ts'
+import { suffer } from '../harness/faults.ts'
+import { patienceMs, withBuiltPackage, type Fleet } from '../harness/fleet.ts'
+import type { StepsOf } from '../harness/program.ts'
+import { role } from '../harness/storage/database.ts'
+import { bucketName } from '../harness/storage/vendor.ts'
+import type { Extent } from './faults.ts'
+
+/** A job that was running at two kills waits for five minutes. */
+const drainMs = 600_000
+
+const schema = `SET ROLE ${role};
+  CREATE SEQUENCE numbers;
+  CREATE TABLE orders (id int PRIMARY KEY, job text, found boolean);
+  CREATE INDEX ON orders (id) WHERE found IS NULL;
+  CREATE TABLE effects (id int, step text, value text, job text, ms float8)`
+
+interface Effect {
+  readonly id: number
+  readonly step: string
+  readonly value: string
+  readonly job: string
+  readonly ms: number
+}
+
+export const workflows: StepsOf<Extent> = async (fleet, say, { jobCount }) => {
+  const { postgres } = fleet.server
+  await postgres.query(schema, bucketName)
+  fleet.program = withBuiltPackage('test/system/acceptance/queue/ordering-replica.ts')
+  fleet.workloads = ['numbers']
+  await fleet.start(2)
+  const webhook = fleet.startClient().id
+  await fleet.written([webhook])
+
+  const kill = (victim: 'leader' | 'follower') => () =>
+    suffer(fleet, { name: 'is killed, and replaced', role: victim, durationMs: 0 }, say)
+  const outage = async (): Promise<void> => {
+    await postgres.stop('SIGQUIT')
+    await sleep(20_000)
+    await postgres.start()
+  }
+  const replaceOldest = async (): Promise<void> => fleet.stop(fleet.ids.slice(0, 1))
+  const faults = [replaceOldest, replaceOldest, kill('leader'), outage, kill('follower')]
+  const share = jobCount / 10 / faults.length
+  for (const [at, fault] of faults.entries()) {
+    if (fault === replaceOldest) await fleet.start()
+    await fleet.settled()
+    await orderUpTo(fleet, (at + 1) * share, (at + 0.3) * share)
+    await fault()
+    await orderUpTo(fleet, (at + 1) * share)
+  }
+
+  await fleet.written()
+  const isOver = async (): Promise<boolean> => {
+    await sleep(1_000)
+    const [open] = await postgres.query('SELECT FROM orders WHERE found IS NULL', bucketName)
+    const lost = await postgres.query('SELECT id FROM orders WHERE NOT found', bucketName)
+    assert.deepEqual(lost, [], 'a signal has not found the job of a committed order')
+    const counts = await fleet.ask<QueueCounts>(webhook, 'counts', patienceMs)
+    assert.equal(counts.failed, 0, 'jobs have failed')
+    return open === undefined && counts.waiting + counts.delayed + counts.running === 0
+  }
+  await until('all workflows have ended', isOver, drainMs)
+  say(await verdict(fleet))
+}
+
+/** Lets the replicas place orders up to a number, and waits until they have reached `awaited`. */
+async function orderUpTo(fleet: Fleet, last: number, awaited = last): Promise<void> {
+  await Promise.all(fleet.ids.map((id) => fleet.ask(id, ['orderUpTo', last], patienceMs)))
+  const isReached = async (): Promise<boolean> => {
+    await sleep(50)
+    const reached = `SELECT FROM numbers WHERE last_value >= ${awaited}`
+    return (await fleet.server.postgres.query(reached, bucketName)).length > 0
+  }
+  await until(`order ${awaited} is placed`, isReached, 2 * patienceMs)
+}
+
+/** Throws unless exactly the committed orders are shipped, each by one job, and no step has run again after it was saved. */
+async function verdict({ server: { postgres }, history }: Fleet): Promise<string> {
+  const orders = await postgres.query<{ id: number; job: string }>('TABLE orders', bucketName)
+  const effects = await postgres.query<Effect>('TABLE effects', bucketName)
+  const jobs = new Map(orders.map(({ id, job }) => [id, job]))
+  const strays = effects.filter(({ id, job }) => jobs.get(id) !== job)
+  assert.deepEqual(strays, [], 'steps have run for orders that were rolled back, or in another job')
+  const shipped = new Set(effects.filter(({ step }) => step === 'ship').map(({ id }) => id))
+  assert.deepEqual([...new Set(jobs.keys()).difference(shipped)], [], 'orders were not shipped')
+
+  const saved = Map.groupBy(history.of('step'), ({ order, name }) => `${order} ${name}`)
+  const changed = saved.values().filter((all) => all.some(({ value }) => value !== all[0]!.value))
+  assert.deepEqual([...changed], [], 'a step has returned two results')
+  const late = effects.filter(
+    ({ id, step, ms }) => ms > (saved.get(`${id} ${step}`)?.[0]!.atMs ?? Infinity),
+  )
+  assert.deepEqual(late, [], 'saved steps have run again')
+  return (
+    `exactly the ${orders.length} committed orders are shipped; no saved step has run again, ` +
+    `and ${effects.length - 2 * orders.length} that a fault had interrupted have`
+  )
+}
