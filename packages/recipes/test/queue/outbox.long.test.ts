@@ -245,13 +245,13 @@ describe('a job that is still in the table', () => {
     await process.queue.add(0, { tx: table.begin().tx })
     process.before.survey = never
     await group.advance(100)
-    return process.queue
+    return process
   }
 
   test('is found by its id, behind any number of others', async () => {
     await using group = await ensemble({ peers: 1 })
     const table = new MemoryOutbox(2)
-    const queue = await withoutPolls(group, table)
+    const { queue } = await withoutPolls(group, table)
     for (const data of range(5)) await commit(table, queue, data)
     expect(await queue.get((await commit(table, queue, 'a')).id)).toMatchObject({ data: 'a' })
     expect(await queue.retry((await commit(table, queue, 'b', { delayMs: 9e6 })).id)).toBe(true)
@@ -261,10 +261,53 @@ describe('a job that is still in the table', () => {
     expect(await queue.counts()).toMatchObject({ ...none, waiting: 9 })
   })
 
+  test('gets the signal for its id, which a failed job had, even from a process that has just started', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const table = new MemoryOutbox()
+    const { queue } = await withoutPolls(group, table)
+    queue.work(async (job) => {
+      if (job.data === 'old') throw job.fatal('no')
+      return job.waitFor('paid', { timeoutMs: 9e6 })
+    })
+    await queue.add('old', { id: 'x' })
+    await group.advance(100)
+    await commit(table, queue, 'new', { id: 'x', keepMs: 60_000 })
+    const script = await processOn(group, table)
+    script.before.survey = never
+    expect(await script.queue.signal('x', 'paid', 7)).toBe(true)
+    await group.advance(100)
+    expect(await queue.get('x')).toMatchObject({ data: 'new', result: { value: 7 } })
+  })
+
+  test('is retried or removed instead of the job that it replaces', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const table = new MemoryOutbox(2)
+    const { queue } = await withoutPolls(group, table)
+    const options = { id: 'x', replace: true, delayMs: 9e6 }
+    await queue.add(0, options)
+    for (const data of range(5)) await commit(table, queue, data, options)
+    expect(await queue.retry('x')).toBe(true)
+    expect(await queue.get('x')).toMatchObject({ data: 4, state: 'waiting' })
+    await commit(table, queue, 5, options)
+    expect(await queue.remove('x')).toBe(true)
+    expect([await queue.get('x'), table.rows]).toEqual([undefined, []])
+  })
+
+  test('is removed by a call that close() finds unfinished, and by none with a bad option', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const table = new MemoryOutbox()
+    const { app, queue } = await withoutPolls(group, table)
+    const { id } = await commit(table, queue, 1)
+    await expect(queue.remove(id, { tx: 1 } as never)).rejects.toMatchObject({ code: 'BAD_OPTION' })
+    const removing = queue.remove(id)
+    await app.close()
+    expect(await removing).toBe(true)
+  })
+
   test('makes delete() refuse, or is dropped with the queue', async () => {
     await using group = await ensemble({ peers: 1 })
     const table = new MemoryOutbox()
-    const queue = await withoutPolls(group, table)
+    const { queue } = await withoutPolls(group, table)
     await commit(table, queue, 1)
     await expect(queue.delete()).rejects.toMatchObject({ code: 'NOT_EMPTY' })
     await commit(table, queue, 2)

@@ -1,6 +1,9 @@
 /** Lets the calls of `QueueControl` see the jobs that are committed, and still in the outbox's table. */
 import type { Call } from '@conclave/core'
+import { checkCallOptions } from '@conclave/runtime'
+import { asPendingWrite } from '../../support/calls/binding.ts'
 import { remainingLimits } from '../../support/calls/deadline.ts'
+import { checkId } from '../arguments.ts'
 import type { Outbox, OutboxCall } from '../outbox/outbox.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { QueueControl } from '../types.ts'
@@ -35,13 +38,31 @@ export function withOutbox<Data, Result>(
     return found
   }
 
+  /** Moves the rows with the id first. Otherwise the call could change a job that such a row is about to replace. */
+  const change = (
+    method: string,
+    id: string,
+    call: Call | undefined,
+    attempt: (call: Call | undefined) => Promise<boolean>,
+  ): Promise<boolean> =>
+    asPendingWrite(state.host.sessions.pendingWrites, () => {
+      if (!outbox.mayBeUsed) return byId(method, id, call, attempt)
+      checkId(id, `${method}() of ${state.what}`)
+      checkCallOptions(call)
+      const next = begin(method, call)
+      return outbox.afterRowsOf(next(), id, () => {
+        const { signal, timeoutMs } = next()
+        return byId(method, id, { signal, timeoutMs }, attempt)
+      })
+    })
+
   return {
     ...control,
     get: (id, call) => byId('get', id, call, (limits) => control.get(id, limits)),
-    retry: (id, call) => byId('retry', id, call, (limits) => control.retry(id, limits)),
+    retry: (id, call) => change('retry', id, call, (limits) => control.retry(id, limits)),
     signal: (id, name, value, call) =>
-      byId('signal', id, call, (limits) => control.signal(id, name, value, limits)),
-    remove: (id, call) => byId('remove', id, call, (limits) => control.remove(id, limits)),
+      change('signal', id, call, (limits) => control.signal(id, name, value, limits)),
+    remove: (id, call) => change('remove', id, call, (limits) => control.remove(id, limits)),
     async delete(options) {
       const next = begin('delete', options)
       const dropsJobs = options?.dropJobs === true

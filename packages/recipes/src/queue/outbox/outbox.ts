@@ -55,6 +55,11 @@ export class Outbox {
     return this.#poller.obstacles.current
   }
 
+  /** False if no process of the app has used `tx`, as far as the watch of this one has reported. */
+  get mayBeUsed(): boolean {
+    return this.#store.origin !== undefined || !this.#poller.hasLooked
+  }
+
   /** Inserts the rows of jobs. An error of the driver passes unchanged, because applications repeat transactions by its code. */
   async add(
     call: OutboxCall,
@@ -89,13 +94,17 @@ export class Outbox {
 
   /** Makes one move if the job with this id is in the table, and returns whether it was. Rejects if the job is stuck there. */
   advance(call: OutboxCall, id: string): Promise<boolean> {
-    return this.#withTable(call, async (table, signal) => {
-      if (!(await table.has(call.queue, id, signal))) return false
-      const { hasMoved, obstacle } = await this.#mover.move(table, call.queue, signal)
-      // The move has deleted the row if it was a job already.
-      if (hasMoved || obstacle === undefined || !(await table.has(call.queue, id, signal)))
-        return true
-      throw obstacle
+    return this.#withTable(call, (table, signal) => this.#advance(table, call.queue, id, signal))
+  }
+
+  /** Calls `write` once no row with this id is left in the table. `close()` waits for both. Rejects if such a row is stuck. */
+  async afterRowsOf<T>(call: OutboxCall, id: string, write: () => Promise<T>): Promise<T> {
+    await this.#sessions.awaitStart?.(call.what, this.#layout.root, call)
+    return this.#sessions.writing(call.what, limitsOf(call), async (signal) => {
+      if ((await this.#store.findOrigin(signal)) === undefined) return write()
+      const table = await this.#store.table()
+      while (await orAborted(this.#advance(table, call.queue, id, signal), signal));
+      return write()
     })
   }
 
@@ -110,6 +119,19 @@ export class Outbox {
   /** Deletes the committed rows of a queue. */
   clear(call: OutboxCall): Promise<void> {
     return this.#withTable(call, (table, signal) => table.clear(call.queue, signal))
+  }
+
+  async #advance(
+    table: OutboxTable,
+    queue: string,
+    id: string,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    if (!(await table.has(queue, id, signal))) return false
+    const { hasMoved, obstacle } = await this.#mover.move(table, queue, signal)
+    // The move has deleted the row if it was a job already.
+    if (hasMoved || obstacle === undefined || !(await table.has(queue, id, signal))) return true
+    throw obstacle
   }
 
   #withTable<T>(

@@ -29,6 +29,8 @@ const names = {
 
 export class Poller {
   readonly obstacles: Obstacles
+  /** False until this process has first looked for the outbox's znode. */
+  hasLooked = false
   readonly #host: QueueHost
   readonly #timers: Clock
   readonly #store: OutboxStore
@@ -51,11 +53,15 @@ export class Poller {
     this.#wakeup = new Wakeup(this.#timers)
     this.#election = new SweeperElection(sessions, layout, {
       onChange: () => {
+        this.hasLooked = true
         store.origin = this.#election.origin || undefined
         this.#wakeup.wake()
       },
-      // An app that has never used `tx` may lack the permission, and loses nothing.
-      onTrouble: (error) => store.origin && this.obstacles.note(names.election, error),
+      onTrouble: (error) => {
+        this.hasLooked = true
+        // An app that has never used `tx` may lack the permission, and loses nothing.
+        if (store.origin !== undefined) this.obstacles.note(names.election, error)
+      },
     })
     sessions.inBackground(names.election, () => this.#election.run())
     sessions.inBackground(names.table, (flushed) => this.#run(flushed))
