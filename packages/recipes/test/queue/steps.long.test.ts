@@ -272,6 +272,32 @@ test.each(Object.entries(mistakes))('a mistake fails its job at once: %s', async
   expect(await app.lock('l', () => 'free')).toBe('free')
 })
 
+test('a step that catches the error of a step inside it is not saved', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  queue.work((job) => {
+    const charge = () => (job.attempt === 1 ? Promise.reject(new Error('down')) : 'charged')
+    return job.step('outer', () => job.step('inner', charge).catch(() => 'skipped'))
+  })
+  expect(await queue.run(1)).toBe('charged')
+})
+
+test.each(['calls a step', 'returns'])(
+  'a function that %s after a wait has suspended its job is reported',
+  async (then) => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+    app.queue('q').work(async (job) => {
+      void job.waitFor('a', { timeoutMs: dayMs })
+      await group.clock.sleep(100)
+      if (then === 'calls a step') await job.step('b', () => 1)
+    })
+    await app.queue('q').add(1)
+    await group.advance(1_000)
+    expect(errors.map(String)).toEqual([expect.stringContaining('went on after waitFor "a"')])
+  },
+)
+
 test('a step may take a lock or run in one, and onFailed has no steps', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app, errors } = await memberOf(group)

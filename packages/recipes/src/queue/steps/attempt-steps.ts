@@ -18,7 +18,7 @@ import { checkStepName, checkWaitOptions, entryOf, valueOf } from './arguments.t
 import { AttemptLog, type StepClaim } from './attempt-log.ts'
 import { showStep } from './changes.ts'
 import type { Entry } from './log-copy.ts'
-import { StepCalls, suspended, type Outcome } from './step-calls.ts'
+import { StepCalls, suspended, type CallsOwner, type Outcome } from './step-calls.ts'
 import type { StepHost } from './step-host.ts'
 
 /** The wait of a job that may not save its first step yet. */
@@ -27,13 +27,11 @@ const postponedMs = 30_000
 const callingStep = new CallerValue<QueueStep>()
 
 /** What steps need of their attempt. */
-export interface StepAttempt {
+export interface StepAttempt extends CallsOwner {
   readonly claim: StepClaim
   readonly signal: LinkedSignal
   readonly binding: Binding
   readonly supervisor: Supervisor
-  /** Ends the attempt as if its function had thrown. */
-  readonly interrupt: (error: unknown) => void
 }
 
 /** One call of the function. `holder` names the step or the lock that it was made in. */
@@ -54,12 +52,14 @@ export class AttemptSteps {
   #waitCount = 0
   /** The steps whose functions run. */
   readonly #running = new Set<QueueStep>()
+  /** The first error of a call inside each step. That step is not saved, because no replay would repeat the call. */
+  readonly #innerErrors = new Map<QueueStep, unknown>()
 
   constructor(host: StepHost, attempt: StepAttempt) {
     this.#host = host
     this.#attempt = attempt
     this.#log = new AttemptLog(host, attempt.claim)
-    this.calls = new StepCalls(host.owner.state.timers, attempt.interrupt)
+    this.calls = new StepCalls(host.owner.state.timers, attempt)
   }
 
   get hasSaved(): boolean {
@@ -121,9 +121,11 @@ export class AttemptSteps {
     const outer = callingStep.get()
     const isInStep = outer !== undefined && this.#running.has(outer)
     const holder = isInStep ? keyOf(outer.type, outer.name) : this.#attempt.binding.innerName
-    return this.calls.begin(step, holder !== undefined, () =>
+    const called = this.calls.begin(step, holder !== undefined, () =>
       body({ step, holder, key: this.calls.check(() => this.#enter(step, holder)) }),
     )
+    if (isInStep) called.catch((error: unknown) => this.#innerErrors.getOrInsert(outer, error))
+    return called
   }
 
   /** Returns the key of a call. Throws if the call is a mistake. */
@@ -177,6 +179,7 @@ export class AttemptSteps {
       // The function may reuse a value that it returns at once.
       const value: unknown = isThenable(returned) ? await returned : returned
       if (value instanceof Fatal || value instanceof Later) throw value
+      if (this.#innerErrors.has(step)) throw this.#innerErrors.get(step)
       if (binding.hasRefused) binding.throwIfLost()
       supervisor.disturbedAttemptOf(binding, signal)?.throwIfStoppedEarly()
       data = this.#encode(key, value)

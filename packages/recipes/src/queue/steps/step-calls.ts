@@ -15,10 +15,17 @@ export const suspended = Symbol('suspended')
 
 export type Outcome<T> = T | typeof suspended
 
+/** What the calls need of their attempt. */
+export interface CallsOwner {
+  /** Ends the attempt as if its function had thrown. */
+  readonly interrupt: (error: unknown) => void
+  readonly report: (error: unknown) => void
+}
+
 export class StepCalls {
   readonly suspension = new Suspension()
   readonly #timers: Clock
-  readonly #interrupt: (error: unknown) => void
+  readonly #owner: CallsOwner
   /** The calls that have not settled. Those that are not suspended are busy. */
   readonly #open = new Set<QueueStep>()
   #busyCount = 0
@@ -27,15 +34,17 @@ export class StepCalls {
   /** `settling` while the function has ended, and has left busy calls behind. */
   #phase: 'running' | 'settling' | 'over' = 'running'
   #onIdle: (() => void) | undefined
+  /** The sleep or the wait that has ended the attempt, until it is reported that the function went on. */
+  #suspendedAt: QueueStep | undefined
 
-  /** `interrupt` ends the attempt as if its function had thrown. */
-  constructor(timers: Clock, interrupt: (error: unknown) => void) {
+  constructor(timers: Clock, owner: CallsOwner) {
     this.#timers = timers
-    this.#interrupt = interrupt
+    this.#owner = owner
   }
 
   /** Returns the promise of a call. One that `isHeld` by a lock or an outer step always settles, or those would never end. */
   begin<T>(step: QueueStep, isHeld: boolean, body: () => Promise<Outcome<T>>): Promise<T> {
+    this.#reportIfSuspended()
     const { promise, resolve, reject } = Promise.withResolvers<T>()
     // The attempt fails anyway, and the function may await this promise only after another.
     promise.catch(() => undefined)
@@ -78,6 +87,7 @@ export class StepCalls {
 
   /** Waits for the calls that the function has left behind. Throws if they overrule its return, or its error. */
   async settle(hasReturned: boolean): Promise<void> {
+    this.#reportIfSuspended()
     if (this.#phase !== 'running') return
     this.#phase = 'settling'
     const [open] = this.#open
@@ -101,8 +111,20 @@ export class StepCalls {
     startTimer(this.#timers, 0, () => {
       if (this.#busyCount > 0 || this.#phase !== 'running') return
       this.close()
-      const failure = this.#failure ?? { error: new Later(this.suspension.end) }
-      this.#interrupt(this.#mistake ?? failure.error)
+      const { end } = this.suspension
+      if (end.type === 'suspended' && this.#failure === undefined) this.#suspendedAt = end.step
+      const failure = this.#failure ?? { error: new Later(end) }
+      this.#owner.interrupt(this.#mistake ?? failure.error)
     })
+  }
+
+  /** Only calls keep an attempt busy, so a suspension can overtake whatever else the function awaits. */
+  #reportIfSuspended(): void {
+    const step = this.#suspendedAt
+    if (step === undefined) return
+    this.#suspendedAt = undefined
+    const key = keyOf(step.type, step.name)
+    const message = `the function went on after ${key} had suspended its job, so its further steps do not run before that ends: await ${key}, and put whatever runs beside it into a step`
+    this.#owner.report(new CoordinationError('BAD_ARGUMENT', message))
   }
 }

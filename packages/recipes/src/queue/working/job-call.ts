@@ -45,12 +45,19 @@ export class JobCall {
   }
 
   /** Settles like the function, or rejects when its steps have suspended it. */
-  begin(binding: Binding): Promise<void> {
+  begin(binding: Binding, report: (error: unknown) => void): Promise<void> {
     const [claim, signal, context] = [this.#claim, this.#signal, this.#context]
     return new Promise((resolve, interrupt) => {
       const steps = (): AttemptSteps => {
         const { stepHost, supervisor } = context
-        this.steps ??= new AttemptSteps(stepHost, { claim, signal, binding, supervisor, interrupt })
+        this.steps ??= new AttemptSteps(stepHost, {
+          claim,
+          signal,
+          binding,
+          supervisor,
+          interrupt,
+          report,
+        })
         if (this.#end !== undefined) this.steps.close(this.#end)
         return this.steps
       }

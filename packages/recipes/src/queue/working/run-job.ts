@@ -55,7 +55,7 @@ export async function runJob(claim: Claim, context: RunContext): Promise<End> {
     if (call.hasAborted && signal.why === 'stopped' && invocation.isRepeatable)
       context.onStopped(claim)
   })
-  const ending = await attempt(supervisor, invocation, () => call.begin(binding))
+  const ending = await attempt(supervisor, invocation, () => call.begin(binding, onError))
   if (rules.abandonAfterMs === undefined) binding.endAfterWrites()
   signal.release()
   if (ending.writes !== undefined) await ending.writes
