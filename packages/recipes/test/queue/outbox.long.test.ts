@@ -296,12 +296,22 @@ describe('a job that is still in the table', () => {
   test('is removed by a call that close() finds unfinished, and by none with a bad option', async () => {
     await using group = await ensemble({ peers: 1 })
     const table = new MemoryOutbox()
-    const { app, queue } = await withoutPolls(group, table)
+    const { app, queue, before } = await withoutPolls(group, table)
+    before.has = () => group.clock.sleep(600)
     const { id } = await commit(table, queue, 1)
     await expect(queue.remove(id, { tx: 1 } as never)).rejects.toMatchObject({ code: 'BAD_OPTION' })
     const removing = queue.remove(id)
     await app.close()
     expect(await removing).toBe(true)
+  })
+
+  test('is not waited for beyond the flush deadline of close()', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, queue, before, errors } = await withoutPolls(group, new MemoryOutbox())
+    before.has = () => group.clock.sleep(100).then(() => (before.has = never))
+    const removing = queue.remove('x').catch((error: unknown) => error)
+    await Promise.all([app.close(), group.advance(20_000)])
+    expect([await removing, errors]).toMatchObject([{ code: 'SESSION_CLOSED' }, []])
   })
 
   test('makes delete() refuse, or is dropped with the queue', async () => {

@@ -8,6 +8,7 @@ import { orAborted } from '../../support/abort-signals.ts'
 import { unbound } from '../../support/calls/binding.ts'
 import type { Sessions } from '../../support/calls/sessions.ts'
 import { codeOf } from '../../support/error-codes.ts'
+import { orUnknown } from '../../support/writes/unknown-outcome.ts'
 import type { CheckedJob } from '../arguments.ts'
 import type { QueueHost } from '../queue-state.ts'
 import type { AddedJob, SqlTransaction } from '../types.ts'
@@ -99,12 +100,15 @@ export class Outbox {
 
   /** Calls `write` once no row with this id is left in the table. `close()` waits for both. Rejects if such a row is stuck. */
   async afterRowsOf<T>(call: OutboxCall, id: string, write: () => Promise<T>): Promise<T> {
-    await this.#sessions.awaitStart?.(call.what, this.#layout.root, call)
+    const starting = this.#sessions.awaitStart?.(call.what, this.#layout.root, call)
+    // `close()` waits only for a write that has begun before it.
+    if (starting !== undefined) await starting
     return this.#sessions.writing(call.what, limitsOf(call), async (signal) => {
-      if ((await this.#store.findOrigin(signal)) === undefined) return write()
-      const table = await this.#store.table()
-      while (await orAborted(this.#advance(table, call.queue, id, signal), signal));
-      return write()
+      if ((await this.#store.findOrigin(signal)) !== undefined) {
+        const table = await this.#store.table()
+        while (await orAborted(this.#advance(table, call.queue, id, signal), signal));
+      }
+      return orUnknown(call.what, write(), signal)
     })
   }
 
