@@ -140,8 +140,8 @@ export const sharedDataSamples = {
     since: '0.11.0',
     async write({ join }) {
       const app = await join()
-      await app.map('exact').set('all', beyondJson)
-      await app.topic('exact', { maxAgeMs: dayMs }).publish(beyondJson)
+      await app.map('exact').set('all', beyondJson, patient)
+      await app.topic('exact', { maxAgeMs: dayMs }).publish(beyondJson, patient)
     },
     async check({ join }) {
       const app = await join()
@@ -158,7 +158,7 @@ export const sharedDataSamples = {
     async write({ join }) {
       const topic = (await join()).topic('orders', { maxAgeMs: dayMs })
       const offsets: string[] = []
-      for (const message of messages) offsets.push(await topic.publish(message))
+      for (const message of messages) offsets.push(await topic.publish(message, patient))
       return offsets
     },
     async check({ join }, offsets) {
