@@ -58,11 +58,26 @@ export interface AddOptions extends AddCall {
  */
 export type SqlTransaction =
   | ((sql: string) => unknown)
-  | { readonly query: SqlMethod }
-  | { readonly execute: SqlMethod }
-  | { readonly executeQuery: SqlMethod }
-  | { readonly $queryRawUnsafe: SqlMethod }
-  | { readonly unsafe: SqlMethod }
+  | {
+      /** That of pg and TypeORM. */
+      readonly query: SqlMethod
+    }
+  | {
+      /** That of Drizzle. */
+      readonly execute: SqlMethod
+    }
+  | {
+      /** That of Kysely. */
+      readonly executeQuery: SqlMethod
+    }
+  | {
+      /** That of Prisma 7. */
+      readonly $queryRawUnsafe: SqlMethod
+    }
+  | {
+      /** That of Postgres.js. */
+      readonly unsafe: SqlMethod
+    }
 
 /** A method by which a library runs SQL. */
 export type SqlMethod = (...given: never[]) => unknown
@@ -115,10 +130,20 @@ export interface WaitForOptions {
   readonly timeoutMs: number
 }
 
-/** The result of `waitFor` of a job. `value` is that of the signal. */
+/** The result of `waitFor` of a job. */
 export type WaitForResult<Value = unknown> =
-  | { readonly timedOut: true; readonly value?: undefined }
-  | { readonly timedOut: false; readonly value: Value }
+  | {
+      /** No signal has come in time. */
+      readonly timedOut: true
+      /** There is none. */
+      readonly value?: undefined
+    }
+  | {
+      /** The signal has come. */
+      readonly timedOut: false
+      /** The value of the signal. */
+      readonly value: Value
+    }
 
 /**
  * What a worker's function gets. `token` rises with each attempt of a job and with each job of a key; other jobs may
