@@ -110,6 +110,19 @@ test('a signal wakes a job whose wait was suspended while another step still ran
   expect(result).toEqual([undefined, { timedOut: false, value: 7 }, true])
 })
 
+test('a signal wakes its job at any moment of the suspension', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue<number>('q')
+  const sender = (await memberOf(group)).app.queue('q')
+  queue.work(async (job) => {
+    await job.step('ask', () => {
+      void group.clock.sleep(job.data).then(() => sender.signal(job.id, 'answer', job.data))
+    })
+    return (await job.waitFor('answer', { timeoutMs: dayMs })).value
+  })
+  for (let ms = 0; ms < 6; ms += 0.125) expect(await queue.run(ms, { timeoutMs: 3_000 })).toBe(ms)
+})
+
 test('each step has all attempts, its error cannot be caught, and retry() keeps the steps before it', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)

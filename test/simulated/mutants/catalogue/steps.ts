@@ -4,9 +4,9 @@ import { failing, type Edit, type Mutant } from '../mutant.ts'
 
 const workload = failing('test/simulated/recipes/queue-seeds', 'a queue agrees with its model')
 
-function mutant(id: string, bug: string, { file, from, to }: Edit): Mutant {
+function mutant(id: string, bug: string, { file, from, to }: Edit, found = workload): Mutant {
   const edits = [{ file: posix.join('packages/recipes/src/queue', file), from, to }]
-  return { id, bug, expects: [], edits, found: workload }
+  return { id, bug, expects: [], edits, found }
 }
 
 export const stepMutants: readonly Mutant[] = [
@@ -15,9 +15,14 @@ export const stepMutants: readonly Mutant[] = [
     from: '    if (log.loading !== undefined) await log.loading\n',
     to: '',
   }),
-  mutant('X3211', 'a signal that comes while its job is being suspended wakes nobody', {
-    file: 'transitions.ts',
-    from: 'isSignalled ? now.nowMs : end.dueMs',
-    to: 'end.dueMs',
-  }),
+  mutant(
+    'X3211',
+    'a signal that comes while its job is being suspended wakes nobody',
+    {
+      file: 'transitions.ts',
+      from: 'isSignalled ? now.nowMs : end.dueMs',
+      to: 'end.dueMs',
+    },
+    failing('packages/recipes/test/queue/steps', 'at any moment of the suspension'),
+  ),
 ]
