@@ -14,14 +14,15 @@ run_timed() {
 lane() {
   local form=$1 name job
   for name in "${@:2}"; do
-    job=$form:$name
-    [[ " ${chosen[*]} " == *" $job "* ]] && mkdir "$scratch/$job" 2>/dev/null || continue
-    if ((${#chosen[@]} == 1)); then
-      run_timed "$job"
-    else
-      run_timed "$job" >"$scratch/$job/output" 2>&1
-      flock "$scratch" cat "$scratch/$job/output"
-    fi
+    for job in "${chosen[@]}"; do
+      [[ ${job%-[0-9]} == "$form:$name" ]] && mkdir "$scratch/$job" 2>/dev/null || continue
+      if ((${#chosen[@]} == 1)); then
+        run_timed "$job"
+      else
+        run_timed "$job" >"$scratch/$job/output" 2>&1
+        flock "$scratch" cat "$scratch/$job/output"
+      fi
+    done
   done
 }
 

@@ -10,8 +10,11 @@ readonly waiting_groups=(
   postgres outages losses pair queue reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
   all-installs all-released all-faults soak memory hardened stores hosts clouds all-clients examples dashboard binary site
 )
-# A long form takes at most an hour, or has parts that do. It gets the number of its part, and how many there are.
-declare -rA parts=([all-mutants]=4 [long-recipes]=4 [long-formation]=4 [long-acceptance]=3 [long-discovery]=4)
+# A long form takes at most an hour, and a short one ten minutes, or it has parts that do. Each part passes or fails on its own.
+# The function gets the number of its part, and how many there are.
+declare -rA parts=(
+  [short:all-tests]=3 [long:all-mutants]=4 [long:long-recipes]=4 [long:long-formation]=4 [long:long-acceptance]=3 [long:long-discovery]=4
+)
 
 # Tests
 
@@ -22,8 +25,8 @@ short_all-scenarios() {
 
 # The tests in real time, which wait for most of it. Then some tests of whole peers once more, with inline peers.
 short_all-tests() {
-  tests real $hour env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project real
-  tests inline 600 "${vitest[@]}" --project inline --shard "$(slice 6)"
+  tests "real $1/$2" $hour env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project real --shard "$1/$2"
+  (($1 != $2)) || tests inline 600 "${vitest[@]}" --project inline --shard "$(slice 6)"
 }
 
 long_all-tests() {
