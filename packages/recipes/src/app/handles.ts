@@ -41,7 +41,8 @@ export class Handles {
       onLost()
     }
     held.onOwnRelease(() => bound.abort(undefined))
-    if (ttlMs !== undefined) after(clock, ttlMs, bound, () => bound.abort(undefined))
+    if (ttlMs === undefined) ofScope.addToCallers(bound)
+    else after(clock, ttlMs, bound, () => bound.abort(undefined))
     const supervised = this.#supervise(what, held, call, abandon)
     this.#reconnecting.keepHandle(what, supervised, ttlMs !== undefined)
   }

@@ -153,6 +153,11 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
   }
 }
 
+/** Turns the suspension of a job into its failure. That attempt counts after all. */
+export function overruled(job: Job, error: RecordedError, now: Circumstances): Job {
+  return failed({ ...job, attempts: attemptOf(job) + 1 }, error, now)
+}
+
 /** Applies the end of a running job's worker, which has reported no end of the job. */
 export function orphaned(job: Job, now: Circumstances): Job | undefined {
   if (job.fate !== undefined) return undefined

@@ -251,6 +251,8 @@ test('clear() and delete() remove logs that are too many znodes for one transact
 const wait = { timeoutMs: 1 }
 const many = (count: number, call: (name: string) => Promise<unknown>) =>
   Promise.all(range(count).map((at) => call(`s${at}`)))
+/** The caller's async context does not show this lock. */
+const acquireInHelper = (app: App) => Promise.resolve().then(() => app.acquire('l'))
 const mistakes: Record<string, (job: QueueJob, app: App) => Promise<unknown>> = {
   'step "a" was called twice': (job) => many(2, () => job.step('a', () => 1)),
   'the name for sleep() is a number': (job) => job.sleep(5 as never, 5),
@@ -264,6 +266,17 @@ const mistakes: Record<string, (job: QueueJob, app: App) => Promise<unknown>> = 
   'sleep "a" was called inside lock l': async (job, app) => {
     const lock = await app.acquire('l')
     await job.sleep('a', 1).finally(() => lock.release())
+  },
+  'sleep "a" would suspend the job while it has lock l': async (job, app) => {
+    await using _lock = await acquireInHelper(app)
+    await job.sleep('a', dayMs)
+  },
+  'went on after waitFor "a"': async (job, app) => {
+    const ask = async () => {
+      for (const key of ['x', 'y', 'z']) await app.map('m').set(key, 1)
+      await app.lock('l', () => job.step('b', () => 1))
+    }
+    await Promise.all([job.waitFor('a', { timeoutMs: dayMs }), ask()])
   },
   'returned before the end of sleep "a"': (job) =>
     Promise.race([job.sleep('a', dayMs), job.step('b', () => 1)]),
@@ -295,21 +308,71 @@ test('a step that catches the error of a step inside it is not saved', async () 
   expect(await queue.run(1)).toBe('charged')
 })
 
-test.each(['calls a step', 'returns'])(
-  'a function that %s after a wait has suspended its job is reported',
+test.each(['calls a step', 'calls a step with a lock', 'returns'])(
+  'a function that %s after a wait has suspended its job fails that job',
   async (then) => {
     await using group = await ensemble({ peers: 1 })
     const { app, errors } = await memberOf(group)
-    app.queue('q').work(async (job) => {
-      void job.waitFor('a', { timeoutMs: dayMs })
-      await group.clock.sleep(100)
-      if (then === 'calls a step') await job.step('b', () => 1)
-    })
-    await app.queue('q').add(1)
+    const queue = app.queue('q')
+    const failures: string[] = []
+    queue.work(
+      async (job) => {
+        void job.waitFor('a', { timeoutMs: dayMs })
+        await group.clock.sleep(100)
+        await using _lock = then.endsWith('lock') ? await acquireInHelper(app) : undefined
+        if (then !== 'returns') await job.step('b', () => 1)
+      },
+      { onFailed: (_, error) => failures.push(error.message) },
+    )
+    await queue.add(1, { id: 'x' })
     await group.advance(1_000)
-    expect(errors.map(String)).toEqual([expect.stringContaining('went on after waitFor "a"')])
+    const reasons = [expect.stringContaining('went on after waitFor "a"')]
+    expect(errors.map(String)).toEqual(reasons)
+    expect(failures).toEqual(reasons)
+    expect(await queue.get('x')).toMatchObject({ state: 'failed', attempts: 1 })
+    expect(await app.lock('l', () => 'free')).toBe('free')
   },
 )
+
+test('a sleep may follow a lock that is released or expires, or run beside a step that has one', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue('q')
+  queue.work(async (job) => {
+    await job.step('expiring', async () => void (await app.acquire('other', { ttlMs: dayMs })))
+    const locked = async () => {
+      await using _lock = await acquireInHelper(app)
+      await group.clock.sleep(100)
+    }
+    await Promise.all([job.step('locked', locked), job.sleep('a', 500)])
+    return 'done'
+  })
+  const result = queue.run(1)
+  await group.advance(1_000)
+  expect(await result).toBe('done')
+  expect(errors).toEqual([])
+})
+
+test('a worker that stops between two steps lets their function release the lock of a helper', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue('q')
+  const fn = async (job: QueueJob) => {
+    await using _lock = await acquireInHelper(app)
+    await job.step('a', () => group.clock.sleep(200))
+    return await job.step('b', () => 'done')
+  }
+  const worker = queue.work(fn)
+  const result = queue.run(1)
+  await group.advance(100)
+  const stopped = worker.stop()
+  await group.advance(500)
+  await stopped
+  queue.work(fn)
+  await group.advance(1_000)
+  expect(await result).toBe('done')
+  expect(errors).toEqual([])
+})
 
 test('a step may take a lock or run in one, and onFailed has no steps', async () => {
   await using group = await ensemble({ peers: 1 })

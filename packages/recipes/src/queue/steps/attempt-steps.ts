@@ -4,7 +4,6 @@
  */
 import { CoordinationError } from '@conclave/core'
 import type { LinkedSignal } from '../../support/abort-signals.ts'
-import type { Binding } from '../../support/calls/binding.ts'
 import { CallerValue } from '../../support/calls/caller.ts'
 import { isThenable } from '../../support/calls/thenable.ts'
 import { checkFunction } from '../../support/option-checks.ts'
@@ -30,7 +29,6 @@ const callingStep = new CallerValue<QueueStep>()
 export interface StepAttempt extends CallsOwner {
   readonly claim: StepClaim
   readonly signal: LinkedSignal
-  readonly binding: Binding
   readonly supervisor: Supervisor
 }
 

@@ -1,9 +1,10 @@
 /** What steps and signals do to a draft. Each change is pure, and runs again after a conflict. */
 import { CoordinationError } from '@conclave/core'
+import type { RecordedError } from '../../jobs/runs/run-record.ts'
 import { isClaimed, type Job, type JobRecord } from '../format/job-batch.ts'
 import { formatPlace, type JobPlace } from '../format/layout.ts'
 import { entryOverheadBytes, logLimits, type QueueStep, type StepLog } from '../format/step-log.ts'
-import { advanced } from '../transitions.ts'
+import { advanced, overruled } from '../transitions.ts'
 import { deferred, find, type Change, type ChangeContext } from '../writing/changes.ts'
 import type { Draft } from '../writing/draft.ts'
 
@@ -57,6 +58,28 @@ export function showStep(author: Author, current: () => QueueStep | undefined): 
     return job.log
   })
   return { ...change, isOptional: true }
+}
+
+/** Fails a job, if it is still suspended at this step. Otherwise it has moved on, and is not stuck. */
+export function failSuspended(
+  { place, zxid }: Author,
+  step: QueueStep,
+  error: RecordedError,
+  hasHook: boolean,
+): LogChange {
+  return {
+    batch: place.batch,
+    zxid,
+    bytes: 0,
+    apply(draft) {
+      if (!draft.knows(place.batch, zxid)) return deferred
+      const job = draft.job(place)
+      const isSuspended =
+        job?.state === undefined && job?.step?.type === step.type && job.step.name === step.name
+      if (isSuspended) draft.put(place, overruled(job, error, { nowMs: draft.nowMs, hasHook }))
+      return job?.log
+    },
+  }
 }
 
 /** Appends a signal, and wakes its job if that waits for one. `what` begins the errors. */

@@ -2,10 +2,13 @@
  * Decides how the calls of `step`, `sleep` and `waitFor` settle, and what they mean for their attempt.
  *
  * A call that cannot continue now is *suspended*: its promise never settles, so no `catch` or `finally` sees that. The attempt
- * then ends as soon as no other call is busy. A call that throws fails the attempt even if the function catches the error,
- * because a replay could take the other branch. A *mistake* fails the job, because each retry would repeat it.
+ * then ends as soon as no other call is busy. But while the function has a lock, its calls reject, so that it can release that.
+ *
+ * A call that throws fails the attempt even if the function catches the error, because a replay could take the other branch.
+ * A *mistake* fails the job, because each retry would repeat it.
  */
 import { CoordinationError } from '@conclave/core'
+import type { Binding } from '../../support/calls/binding.ts'
 import { startTimer, type Clock } from '../../support/clock.ts'
 import { keyOf, type QueueStep } from '../format/step-log.ts'
 import { Fatal, Later } from '../thrown-ends.ts'
@@ -17,24 +20,26 @@ export type Outcome<T> = T | typeof suspended
 
 /** What the calls need of their attempt. */
 export interface CallsOwner {
+  readonly binding: Binding
   /** Ends the attempt as if its function had thrown. */
   readonly interrupt: (error: unknown) => void
-  readonly report: (error: unknown) => void
+  /** Fails the job for a mistake that has shown only after `step` had suspended it. */
+  readonly onLateMistake: (error: CoordinationError, step: QueueStep) => void
 }
 
 export class StepCalls {
   readonly suspension = new Suspension()
   readonly #timers: Clock
   readonly #owner: CallsOwner
-  /** The calls that have not settled. Those that are not suspended are busy. */
-  readonly #open = new Set<QueueStep>()
+  /** The calls that have not settled, with the functions that reject them. Those that are not suspended are busy. */
+  readonly #open = new Map<QueueStep, (error: unknown) => void>()
   #busyCount = 0
   #failure: { readonly error: unknown } | undefined
   #mistake: Fatal | undefined
   /** `settling` while the function has ended, and has left busy calls behind. */
   #phase: 'running' | 'settling' | 'over' = 'running'
   #onIdle: (() => void) | undefined
-  /** The sleep or the wait that has ended the attempt, until it is reported that the function went on. */
+  /** The sleep or the wait that has ended the attempt, until the function goes on. */
   #suspendedAt: QueueStep | undefined
 
   constructor(timers: Clock, owner: CallsOwner) {
@@ -42,14 +47,18 @@ export class StepCalls {
     this.#owner = owner
   }
 
+  get mistake(): Fatal | undefined {
+    return this.#mistake
+  }
+
   /** Returns the promise of a call. One that `isHeld` by a lock or an outer step always settles, or those would never end. */
   begin<T>(step: QueueStep, isHeld: boolean, body: () => Promise<Outcome<T>>): Promise<T> {
-    this.#reportIfSuspended()
+    this.#failIfSuspended()
     const { promise, resolve, reject } = Promise.withResolvers<T>()
     // The attempt fails anyway, and the function may await this promise only after another.
     promise.catch(() => undefined)
     const run = async (): Promise<void> => {
-      this.#open.add(step)
+      this.#open.set(step, reject)
       this.#busyCount += 1
       try {
         this.throwIfFailed()
@@ -67,7 +76,7 @@ export class StepCalls {
       }
     }
     if (this.#phase === 'running' || (isHeld && this.#phase === 'settling')) void run()
-    else if (isHeld)
+    else if (isHeld || this.#owner.binding.handleName !== undefined)
       reject(new CoordinationError('ABORTED', `the attempt of ${step.type}() is over`))
     return promise
   }
@@ -87,10 +96,10 @@ export class StepCalls {
 
   /** Waits for the calls that the function has left behind. Throws if they overrule its return, or its error. */
   async settle(hasReturned: boolean): Promise<void> {
-    this.#reportIfSuspended()
+    this.#failIfSuspended()
     if (this.#phase !== 'running') return
     this.#phase = 'settling'
-    const [open] = this.#open
+    const [open] = this.#open.keys()
     if (hasReturned && open !== undefined && this.#failure === undefined) {
       const message = `the function has returned before the end of ${keyOf(open.type, open.name)}: await that, and pass it to no Promise.race or Promise.any`
       this.#mistake ??= new Fatal(new CoordinationError('BAD_ARGUMENT', message))
@@ -110,21 +119,36 @@ export class StepCalls {
     if (this.#open.size === 0 || this.#phase !== 'running') return
     startTimer(this.#timers, 0, () => {
       if (this.#busyCount > 0 || this.#phase !== 'running') return
-      this.close()
       const { end } = this.suspension
-      if (end.type === 'suspended' && this.#failure === undefined) this.#suspendedAt = end.step
-      const failure = this.#failure ?? { error: new Later(end) }
-      this.#owner.interrupt(this.#mistake ?? failure.error)
+      const step = end.type === 'suspended' && this.#failure === undefined ? end.step : undefined
+      const lock = this.#owner.binding.handleName
+      if (step !== undefined && lock !== undefined) {
+        const message = `${keyOf(step.type, step.name)} would suspend the job while it has ${lock}: release that first, or take it inside a step`
+        this.#mistake ??= new Fatal(new CoordinationError('BAD_ARGUMENT', message))
+      }
+      const error = this.#mistake ?? (this.#failure ?? { error: new Later(end) }).error
+      if (lock !== undefined) return this.#rejectAll(error)
+      this.close()
+      this.#suspendedAt = step
+      this.#owner.interrupt(error)
     })
   }
 
+  #rejectAll(error: unknown): void {
+    this.#failure ??= { error }
+    for (const reject of this.#open.values()) reject(error)
+    this.#open.clear()
+  }
+
   /** Only calls keep an attempt busy, so a suspension can overtake whatever else the function awaits. */
-  #reportIfSuspended(): void {
+  #failIfSuspended(): void {
     const step = this.#suspendedAt
     if (step === undefined) return
     this.#suspendedAt = undefined
     const key = keyOf(step.type, step.name)
-    const message = `the function went on after ${key} had suspended its job, so its further steps do not run before that ends: await ${key}, and put whatever runs beside it into a step`
-    this.#owner.report(new CoordinationError('BAD_ARGUMENT', message))
+    const message = `the function went on after ${key} had suspended its job: await ${key}, and put whatever runs beside it into a step`
+    const error = new CoordinationError('BAD_ARGUMENT', message)
+    this.#mistake ??= new Fatal(error)
+    this.#owner.onLateMistake(error, step)
   }
 }

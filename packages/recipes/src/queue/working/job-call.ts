@@ -7,6 +7,7 @@ import { packValue } from '../../support/encoding/message-pack.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
 import { destinationOf, type WorkerRules } from '../arguments.ts'
 import { AttemptSteps } from '../steps/attempt-steps.ts'
+import { failSuspended } from '../steps/changes.ts'
 import type { StepHost } from '../steps/step-host.ts'
 import { Fatal, Later } from '../thrown-ends.ts'
 import type { End } from '../transitions.ts'
@@ -56,7 +57,12 @@ export class JobCall {
           binding,
           supervisor,
           interrupt,
-          report,
+          onLateMistake: (error, step) => {
+            report(error)
+            const hasHook = context.rules.onFailed !== undefined
+            const change = failSuspended(claim, step, storedError(error), hasHook)
+            stepHost.write(change).catch(report)
+          },
         })
         if (this.#end !== undefined) this.steps.close(this.#end)
         return this.steps

@@ -84,7 +84,7 @@ function endOf(
   steps: AttemptSteps | undefined,
   { state }: RunContext,
 ): End {
-  const { error: thrown } = ending
+  const thrown = steps?.calls.mistake ?? ending.error
   const nowMs = Math.ceil(state.clock.latestMs)
   const step = steps?.failedStep
   const current = steps?.hasSaved === true ? advanced(job) : job

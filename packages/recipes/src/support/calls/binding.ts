@@ -46,6 +46,7 @@ export class Binding {
   #isRunning = false
   /** Most callbacks write nothing, and need no list. */
   #writes: PendingWrites | undefined
+  #handles: Set<Binding> | undefined
 
   /** `name` is for errors, such as `lock invoice/7`. */
   constructor(name: string, tenure: Tenure) {
@@ -81,6 +82,20 @@ export class Binding {
     const inner = around.slice(around.indexOf(this) + 1).find(({ isRunning }) => isRunning)
     const binding = inner ?? HandleScope.values<Binding>()[0]
     return binding && binding.#name
+  }
+
+  /** The name of a lock that any code of this callback has acquired, and not released. That includes a helper's. */
+  get handleName(): string | undefined {
+    const [handle] = this.#handles ?? noBindings
+    return handle && handle.#name
+  }
+
+  /** Counts this binding's handle as one of the calling callbacks, until `released` aborts. */
+  addToCallers(released: LinkedSignal): void {
+    for (const caller of callers.get() ?? noBindings) {
+      const handles = (caller.#handles ??= new Set()).add(this)
+      released.onRelease(() => handles.delete(this))
+    }
   }
 
   /** Calls the callback. It and all that it starts are bound until `end`. */
