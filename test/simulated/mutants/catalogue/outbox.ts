@@ -1,4 +1,4 @@
-/** Mutants of the outbox of queues: a committed row that becomes no job. */
+/** Mutants of the outbox of queues: a committed row that becomes no job, or two. */
 import { failing, type Mutant } from '../mutant.ts'
 
 const file = 'packages/recipes/src/queue/writing/moves.ts'
@@ -14,5 +14,12 @@ export const outboxMutants: readonly Mutant[] = [
       { file, from: 'rows.slice(0, admitted.placed.length)', to: 'rows' },
     ],
     found,
+  },
+  {
+    id: 'X3301',
+    bug: 'a move ignores that another has changed the record since it has read the rows',
+    expects: [],
+    edits: [{ file, from: '!isUnchanged || draft.records.has(path)', to: 'draft.records.has(path)' }],
+    found: failing('test/simulated/recipes/seeds', 'queue keeps its invariant'),
   },
 ]

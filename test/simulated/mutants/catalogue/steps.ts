@@ -2,9 +2,9 @@
 import { posix } from 'node:path'
 import { failing, type Edit, type Mutant } from '../mutant.ts'
 
-const workload = failing('test/simulated/recipes/queue-seeds', 'a queue agrees with its model')
+const found = failing('test/simulated/recipes/queue-seeds', 'a queue agrees with its model')
 
-function mutant(id: string, bug: string, { file, from, to }: Edit, found = workload): Mutant {
+function mutant(id: string, bug: string, { file, from, to }: Edit): Mutant {
   const edits = [{ file: posix.join('packages/recipes/src/queue', file), from, to }]
   return { id, bug, expects: [], edits, found }
 }
@@ -15,14 +15,9 @@ export const stepMutants: readonly Mutant[] = [
     from: '    if (log.loading !== undefined) await log.loading\n',
     to: '',
   }),
-  mutant(
-    'X3211',
-    'a signal that comes while its job is being suspended wakes nobody',
-    {
-      file: 'transitions.ts',
-      from: 'isSignalled ? now.nowMs : end.dueMs',
-      to: 'end.dueMs',
-    },
-    failing('packages/recipes/test/queue/steps', 'at any moment of the suspension'),
-  ),
+  mutant('X3211', 'a signal that comes while its job is being suspended wakes nobody', {
+    file: 'transitions.ts',
+    from: 'isSignalled ? now.nowMs : end.dueMs',
+    to: 'end.dueMs',
+  }),
 ]

@@ -55,7 +55,10 @@ export class Workflows {
     })
     if ((await queue.addAll(jobs).catch(ignore)) === undefined) return
     const send = async (flow: Workflow): Promise<void> => {
-      for (const name of ['paid', 'paid', 'review'] as const) {
+      const names: SignalName[] = ['paid', 'paid']
+      // Any signal wakes a job, so this one would hide that the payment has not.
+      if (member.random.chance(0.5)) names.push('review')
+      for (const name of names) {
         await clock.sleep(member.random.integer(0, member.random.pick([10, 100, 700])))
         // A short timeout loses the reply.
         await this.#signal(process, flow, name, member.random.pick([1, 5_000, 5_000]))
