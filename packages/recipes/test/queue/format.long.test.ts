@@ -29,10 +29,10 @@ test('the fence and the window of a group are read', async () => {
   await session
     .txn()
     .set(root, `{"format":2,"maxBytes":9000,"perGroup":${perGroup},"isPaused":false}`)
-    .create(`${root}/jobs/lane-13`)
-    .create(`${root}/jobs/lane-13/fence-7`)
+    .create(`${root}/jobs/lane-1`)
+    .create(`${root}/jobs/lane-1/fence-7`)
     .create(
-      `${root}/jobs/lane-13/starts-a`,
+      `${root}/jobs/lane-1/starts-a`,
       `{"format":1,"group":"a","starts":${starts},"claimed":1,"withinMs":79}`,
     )
     .commit()
@@ -43,7 +43,7 @@ test('the fence and the window of a group are read', async () => {
   expect(seen).toEqual([])
   await group.advance(200)
   expect(seen).toEqual(['a'])
-  expect(await session.children(`${root}/jobs/lane-13`)).toEqual(['fence-8', 'starts-a'])
+  expect(await session.children(`${root}/jobs/lane-1`)).toEqual(['fence-8', 'starts-a'])
 })
 
 test('a queue of format 1 is read, and its jobs continue', async () => {

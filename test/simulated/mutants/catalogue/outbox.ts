@@ -19,7 +19,9 @@ export const outboxMutants: readonly Mutant[] = [
     id: 'X3301',
     bug: 'a move ignores that another has changed the record since it has read the rows',
     expects: [],
-    edits: [{ file, from: '!isUnchanged || draft.records.has(path)', to: 'draft.records.has(path)' }],
+    edits: [
+      { file, from: '!isUnchanged || draft.records.has(path)', to: 'draft.records.has(path)' },
+    ],
     found: failing('test/simulated/recipes/seeds', 'queue keeps its invariant'),
   },
 ]

@@ -47,7 +47,7 @@ export function drawGroupRules(random: Random): GroupRules | undefined {
   if (random.chance(0.4)) return undefined
   const rate = { limit: random.pick([2, 4]), windowMs: 500 }
   const limits = random.pick([undefined, { maxRunning: 1 }, { rate }, { maxRunning: 2, rate }])
-  return { names: ['a', 'a', 'dd', 'c/d'], limits }
+  return { names: ['a', 'a', 'dd', 'c/b'], limits }
 }
 
 export class GroupModel {

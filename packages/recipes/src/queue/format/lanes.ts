@@ -14,8 +14,8 @@ import type { QueueRate } from './settings.ts'
 import { format, parseStored } from './stored-json.ts'
 import { mergedStarts, startsOf, type Claimed, type RecentStarts } from './usage.ts'
 
-/** More lanes make a transaction touch more batches and fences. Fewer cannot be divided evenly among ten workers. */
-const laneCount = 32
+/** More lanes make a transaction touch more batches and fences. With fewer, some of ten workers would have none. */
+const laneCount = 12
 const lanePrefix = 'lane-'
 
 /** What a window counts against `maxBytes`. */
