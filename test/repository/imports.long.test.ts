@@ -64,7 +64,11 @@ const testTools = [
   '@nestjs/terminus',
   'socket.io',
   'socket.io-client',
+  '@opentelemetry/api',
+  '@opentelemetry/context-async-hooks',
+  '@opentelemetry/core',
   '@opentelemetry/sdk-metrics',
+  '@opentelemetry/sdk-trace',
 ]
 
 /** Returns whether a file of the package `name` may import `target`. */

@@ -18,7 +18,7 @@ export type { Membership } from './group/membership.ts'
 export { App, type AppHealth } from './app/app.ts'
 export type { AcquireCall, LockCall, LockRunCall, Ran } from './app/app-locks.ts'
 export type { HeldLocks } from './app/several-locks.ts'
-export type { Job } from './app/jobs.ts'
+export type { Job, JobHandle } from './app/jobs.ts'
 export { decodeName, encodeName } from './support/encoding/names.ts'
 export { jobCondition, troubledFirst, type JobCondition } from './overview/job-conditions.ts'
 export type { JobState } from './overview/jobs.ts'
@@ -139,6 +139,7 @@ export type {
   NewJob,
   QueueControl,
   QueueCounts,
+  QueueDefaults,
   QueueDeleteOptions,
   QueueGroupLimits,
   QueueJob,

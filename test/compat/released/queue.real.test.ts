@@ -1,7 +1,10 @@
 /** Apps of the last release and of this version share queues, in a rollout and in a rollback. */
+import { propagation, trace } from '@opentelemetry/api'
+import { W3CTraceContextPropagator } from '@opentelemetry/core'
+import { TracerProvider } from '@opentelemetry/sdk-trace'
 import { join, type App, type QueueJob } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
 
 let joinReleased: typeof join
@@ -74,6 +77,29 @@ test.each([
     failed: Math.floor(count / 11),
   })
   expect(await formatOf(apps[0]!, 'q')).toBe(1)
+})
+
+test("an old worker keeps to runAt and to a queue's retry, and leaves no size behind of a traced job", async () => {
+  trace.setGlobalTracerProvider(new TracerProvider())
+  propagation.setGlobalPropagator(new W3CTraceContextPropagator())
+  onTestFinished(() => {
+    for (const api of [trace, propagation]) api.disable()
+  })
+  await using group = await ensemble({ peers: 1 })
+  const [old, app] = [await appOf(group, 'old'), await appOf(group, 'new')]
+  const runAt = new Date(group.clock.now() + 60_000)
+  const areOnTime: boolean[] = []
+  old.queue('q').work(() => {
+    areOnTime.push(group.clock.now() >= runAt.getTime())
+    throw new Error('planned')
+  })
+  const queue = app.queue('q', { retry: { attempts: 2 } })
+  await queue.add(1, { runAt })
+  await group.advance(120_000)
+
+  expect(areOnTime).toEqual([true, true])
+  expect(await old.queue('q').clear({ state: 'failed' })).toBe(1)
+  expect(await queue.counts()).toMatchObject({ failed: 0, bytes: 0 })
 })
 
 test('a new queue has format 2 only an hour after the last old process has been seen', async () => {

@@ -44,7 +44,7 @@ import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
 import { QueueLinks } from '../queue/calls/queue-link.ts'
 import type { OpenOutboxTable } from '../queue/outbox/outbox-table.ts'
-import type { QueueLimits } from '../queue/types.ts'
+import type { QueueDefaults, QueueLimits } from '../queue/types.ts'
 import { link, orAborted } from '../support/abort-signals.ts'
 import { attempt } from '../support/ownership/attempt.ts'
 import type { Clock } from '../support/clock.ts'
@@ -71,7 +71,15 @@ import {
 } from './app-locks.ts'
 import { AppMaps } from './app-maps.ts'
 import { runDurable } from './durable.ts'
-import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
+import {
+  beginJob,
+  jobHandleOf,
+  readOnce,
+  runOnce,
+  type Job,
+  type JobHandle,
+  type JobMember,
+} from './jobs.ts'
 import { Candidate } from './leading.ts'
 import { queueOf, type Queue } from './queues.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
@@ -688,6 +696,19 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
+   * Returns a handle for the job that any member has given to `schedule` under this name: `await app.job('report').runNow()`.
+   * This process does not run it. Until a member has scheduled it, reads find nothing, and changes reject with `NO_NODE`.
+   */
+  job(name: string): JobHandle
+  job(name: string, given?: unknown): JobHandle {
+    if (given !== undefined) {
+      const message = `job ${name} takes only a name: to run a function at scheduled times, call schedule()`
+      throw new CoordinationError('BAD_ARGUMENT', message)
+    }
+    return jobHandleOf(this.#member, name)
+  }
+
+  /**
    * Returns the statistics of each job of `schedule` and each function of `schedules`, for metrics. Sends no request to
    * the ensemble.
    */
@@ -720,7 +741,7 @@ export class App<Peer = any> implements AsyncDisposable {
    */
   queue<Data = unknown, Result = unknown>(
     name: string,
-    options?: QueueLimits,
+    options?: QueueLimits & QueueDefaults,
   ): Queue<Data, Result> {
     const sessions = this.#reconnecting
     const path = this.#pathOf('queues', name)

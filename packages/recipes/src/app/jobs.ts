@@ -1,4 +1,4 @@
-/** Implements `App.once` and `App.schedule`. Both continue in the app's next session after an expiry. */
+/** Implements `App.once`, `App.schedule` and `App.job`. All continue in the app's next session after an expiry. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { checkOptions, withCaller } from '@conclave/runtime'
@@ -10,14 +10,9 @@ import type { JobRecord } from '../jobs/runs/history.ts'
 import type { JobFunction } from '../jobs/runs/perform-run.ts'
 import type { Operation } from '../jobs/runs/requests.ts'
 import { checkRules } from '../jobs/runs/run-rules.ts'
+import { JobControl } from '../jobs/schedule/job-control.ts'
 import { JobLoop, type JobDefinition } from '../jobs/schedule/job-loop.ts'
-import {
-  checkSchedule,
-  controlOf,
-  jobKeys,
-  operate,
-  type JobOptions,
-} from '../jobs/schedule/schedule.ts'
+import { checkSchedule, jobKeys, operate, type JobOptions } from '../jobs/schedule/schedule.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
 import { orUnknown } from '../support/writes/unknown-outcome.ts'
 import type { BeginWait } from '../support/calls/long-waits.ts'
@@ -28,7 +23,10 @@ import type { ReconnectingSession } from './reconnecting-session.ts'
 import type { Work } from './work.ts'
 
 /** A job that was given to `schedule`. Its members are the processes that schedule it. */
-export interface Job extends Work {
+export interface Job extends Work, JobHandle {}
+
+/** Inspects, starts and pauses a scheduled job for all of its members. */
+export interface JobHandle {
   /** Reads the last attempt, of any member, which may still be running. Returns `undefined` if there was none. */
   lastRun(options?: ReadOptions): Promise<JobRecord | undefined>
   /**
@@ -41,6 +39,8 @@ export interface Job extends Work {
    * is paused, or its schedule has no more times.
    */
   nextRun(options?: ReadOptions): Promise<Date | undefined>
+  /** Returns true from `pause()` until `resume()`. */
+  isPaused(options?: ReadOptions): Promise<boolean>
   /**
    * Requests a run, and resolves when the request is stored. One member starts it as soon as no other run is in
    * progress, even if the job is paused. Pending requests are coalesced into one run. If a run is waiting for a retry,
@@ -118,12 +118,13 @@ export function readOnce(
 
 /** Begins a job, which continues until it is stopped. Throws if the schedule is invalid. */
 export function beginJob(
-  { reconnecting, path, id }: JobMember,
+  member: JobMember,
   name: string,
   when: When,
   fn: JobFunction,
   given: JobOptions = {},
 ): Job {
+  const { reconnecting, path, id } = member
   const what = `schedule ${name}`
   const { clock, entropy } = reconnecting
   checkFunction(fn, what)
@@ -152,24 +153,49 @@ export function beginJob(
   const ended = new AbortController()
   void loop.monitor.watch(ended.signal)
   void work.ended.then(() => ended.abort())
-  const withSession = <T>(
-    call: ReadOptions | undefined,
-    task: (session: Session, options: ReadOptions) => Promise<T>,
-  ): Promise<T> =>
-    reconnecting.pacedRead(what, call, async (signal) => {
-      const remaining = remainingLimits(call, reconnecting.clock)
-      return task(await reconnecting.session(signal), { read: call?.read, ...remaining() })
-    })
+  const calls: JobCalls = {
+    nextRun: (session, options) => loop.nextRun(session, options),
+    operate: (session, method, call) => operate(session, job, method, call),
+  }
+  return { ...work.handle(), ...jobHandleOf(member, name, calls) }
+}
+
+/** The calls that go by the schedule, in a process that has it. */
+interface JobCalls {
+  nextRun(session: Session, options: ReadOptions): Promise<Date | undefined>
+  operate(session: Session, method: Operation, call: Call): Promise<void>
+}
+
+/** Returns the calls that inspect and operate a job. Without `own`, they go by what is stored. */
+export function jobHandleOf(
+  { reconnecting, path }: JobMember,
+  name: string,
+  own?: JobCalls,
+): JobHandle {
+  const [what, jobPath] = [`schedule ${name}`, pathOf(path, 'jobs', name)]
+  const { clock, entropy } = reconnecting
+  const controlIn = (session: Session) => new JobControl(session, jobPath, { clock, entropy })
+  const calls: JobCalls = own ?? {
+    nextRun: (session, options) => controlIn(session).nextRun(options),
+    operate: (session, method, call) => controlIn(session)[method](call),
+  }
+  const reading =
+    <T>(read: (session: Session, options: ReadOptions) => Promise<T>) =>
+    (options?: ReadOptions): Promise<T> =>
+      reconnecting.pacedRead(what, options, async (signal) => {
+        const remaining = remainingLimits(options, clock)
+        return read(await reconnecting.session(signal), { read: options?.read, ...remaining() })
+      })
   const operation = (method: Operation) => (call?: Call) =>
     reconnecting.pacedWrite(what, call, async (signal) => {
-      const operated = operate(await reconnecting.session(signal), job, method, { signal })
+      const operated = calls.operate(await reconnecting.session(signal), method, { signal })
       return orUnknown(`${method}() of ${what}`, operated, signal)
     })
   return {
-    ...work.handle(),
-    lastRun: (options) => withSession(options, (one, rest) => controlOf(one, job).lastRun(rest)),
-    history: (options) => withSession(options, (one, rest) => controlOf(one, job).history(rest)),
-    nextRun: (options) => withSession(options, (one, rest) => loop.nextRun(one, rest)),
+    lastRun: reading((session, options) => controlIn(session).lastRun(options)),
+    history: reading((session, options) => controlIn(session).history(options)),
+    isPaused: reading((session, options) => controlIn(session).isPaused(options)),
+    nextRun: reading((session, options) => calls.nextRun(session, options)),
     runNow: operation('runNow'),
     pause: operation('pause'),
     resume: operation('resume'),

@@ -1,6 +1,6 @@
 /** Implements `App.queue`. queue/ has the recipe; this file ties its worker to the app's sessions and shutdown. */
 import { CoordinationError, type Call } from '@conclave/core'
-import { checkLimits, checkWorkerOptions } from '../queue/arguments.ts'
+import { checkLimits, checkRetry, checkWorkerOptions } from '../queue/arguments.ts'
 import { withOutbox } from '../queue/calls/outbox-control.ts'
 import { Producer } from '../queue/calls/producer.ts'
 import { controlOf } from '../queue/calls/queue-control.ts'
@@ -13,6 +13,7 @@ import type {
   AddOptions,
   NewJob,
   QueueControl,
+  QueueDefaults,
   QueueJob,
   QueueLimits,
   WorkerOptions,
@@ -65,9 +66,11 @@ export function queueOf<Data, Result>(
   reconnecting: ReconnectingSession,
   link: QueueLink,
   outbox: Outbox | undefined,
-  options: QueueLimits | undefined,
+  options: (QueueLimits & QueueDefaults) | undefined,
 ): Queue<Data, Result> {
-  link.state.give(checkLimits(options, link.state.what))
+  const limits = checkLimits(options, link.state.what)
+  if (options?.retry !== undefined) link.giveRetry(checkRetry(options.retry))
+  link.state.give(limits)
   const producer = new Producer(link, outbox)
   const control = controlOf<Data, Result>(link)
   return {
@@ -106,7 +109,8 @@ function beginWork(
     submit: <Result>(change: Change<Result>, call?: Call) =>
       housekeeping(() => link.submit(`the worker of ${what}`, change, call)),
   }
-  const worker = new QueueWorker(dependencies, fn, checkWorkerOptions(options, `work() of ${what}`))
+  const rules = checkWorkerOptions(options, `work() of ${what}`, link.defaultRetry)
+  const worker = new QueueWorker(dependencies, fn, rules)
   const task = reconnecting.eachSession(what, (...given) => worker.workIn(...given), {
     problem: () => worker.problem,
     identity: [fn],

@@ -7,8 +7,10 @@ import {
   badSecretOption,
   checkOptions,
   durationOption,
+  epochMsOf,
   flagOption,
   integerOption,
+  isPointInTime,
   isRecord,
   refuseUnknownKeys,
 } from '@conclave/runtime'
@@ -22,6 +24,7 @@ import type { JobTerms, RetryRules } from './format/job-batch.ts'
 import { limitKeys } from './format/settings.ts'
 import type {
   AddOptions,
+  QueueDefaults,
   QueueGroupLimits,
   QueueJobState,
   QueueKeep,
@@ -31,7 +34,17 @@ import type {
   WorkerOptions,
 } from './types.ts'
 
-export const jobKeys = ['id', 'replace', 'key', 'group', 'priority', 'delayMs', 'retry', 'keepMs']
+export const jobKeys = [
+  'id',
+  'replace',
+  'key',
+  'group',
+  'priority',
+  'delayMs',
+  'runAt',
+  'retry',
+  'keepMs',
+]
 export const jobStates: readonly QueueJobState[] = [
   'waiting',
   'delayed',
@@ -79,10 +92,13 @@ export function destinationOf(what: string, readers: Readers): Destination {
   }
 }
 
-/** Checks the options of a queue, and returns those that are given. Throws `BAD_OPTION`. */
-export function checkLimits(options: QueueLimits | undefined, what: string): QueueLimits {
+/** Checks the options of a queue, and returns the limits that are given. Throws `BAD_OPTION`. */
+export function checkLimits(
+  options: (QueueLimits & QueueDefaults) | undefined,
+  what: string,
+): QueueLimits {
   refuseBullMqOptions(options)
-  checkOptions(options, limitKeys, what)
+  checkOptions(options, [...limitKeys, 'retry'], what)
   const { maxBytes, maxRunning, rate, perGroup, keep } = options ?? {}
   if (maxBytes !== undefined) integerOption(maxBytes, 'maxBytes', bounds.maxBytes)
   if (maxRunning !== undefined && maxRunning !== Infinity)
@@ -97,8 +113,13 @@ export function checkLimits(options: QueueLimits | undefined, what: string): Que
 }
 
 /** Checks the values of a job's options, and encodes its data. Throws `BAD_OPTION`, `BAD_ARGUMENT` or `LIMIT_EXCEEDED`. */
-export function checkJob(data: unknown, options: AddOptions, to: Destination): CheckedJob {
-  const { priority = 0, delayMs, keepMs, retry } = options
+export function checkJob(
+  data: unknown,
+  options: AddOptions,
+  to: Destination,
+  defaultRetry: RetryRules | undefined,
+): CheckedJob {
+  const { priority = 0, delayMs, runAt, keepMs, retry } = options
   const id = optionBeside(jobMark, options, 'id')
   const key = optionBeside(runMark, options, 'key')
   const group = optionBeside(jobMark, options, 'group')
@@ -110,17 +131,23 @@ export function checkJob(data: unknown, options: AddOptions, to: Destination): C
   if (key !== undefined) terms.key = checkName(key, 'key')
   if (group !== undefined) terms.group = checkName(group, 'group')
   if (delayMs !== undefined && delayMs !== 0) terms.delayMs = checkLongTime(delayMs, 'delayMs')
+  if (runAt !== undefined) terms.dueMs = terms.runAtMs = checkRunAt(runAt, delayMs)
   if (keepMs !== undefined) terms.keepMs = checkLongTime(keepMs, 'keepMs')
   if (retry !== undefined) terms.retry = checkRetry(retry)
+  else if (defaultRetry !== undefined) terms.retry = defaultRetry
   integerOption(priority, 'priority', bounds.priority)
   return { data: packValue(data, to), priority, replaces, terms }
 }
 
 /** Throws `BAD_OPTION`. */
-export function checkWorkerOptions(options: WorkerOptions | undefined, what: string): WorkerRules {
+export function checkWorkerOptions(
+  options: WorkerOptions | undefined,
+  what: string,
+  defaultRetry: RetryRules | undefined,
+): WorkerRules {
   refuseBullMqOptions(options)
   checkOptions(options, ['concurrency', 'retry', 'onFailed', ...timeLimitKeys], what)
-  const { concurrency = 10, retry = { attempts: 15 }, onFailed } = options ?? {}
+  const { concurrency = 10, retry = defaultRetry ?? { attempts: 15 }, onFailed } = options ?? {}
   if (onFailed !== undefined && typeof onFailed !== 'function')
     throw badOption('onFailed', onFailed, 'expected a function')
   return {
@@ -141,6 +168,18 @@ export function checkId(id: unknown, what: string): void {
 /** Returns a duration that may exceed the limit of timers, or throws `BAD_OPTION`. */
 export function checkLongTime(ms: unknown, option: string): number {
   return durationOption(ms, option, 0, tenYearsMs)
+}
+
+function checkRunAt(runAt: unknown, delayMs: unknown): number {
+  if (delayMs !== undefined)
+    throw badOption('runAt', runAt, 'the job also has delayMs; give only one of them')
+  const ms = isPointInTime(runAt) ? epochMsOf(runAt) : NaN
+  if (!Number.isNaN(ms)) return ms
+  throw badOption(
+    'runAt',
+    runAt,
+    'expected a valid Date, a Temporal.Instant or a Temporal.ZonedDateTime',
+  )
 }
 
 function checkRate(rate: QueueRate, option: 'rate' | 'perGroup.rate'): QueueRate {
@@ -187,7 +226,8 @@ function checkKeep(keep: QueueKeep): QueueKeep {
   }
 }
 
-function checkRetry(retry: QueueRetryOptions): RetryRules {
+/** Returns the option with its defaults. Throws `BAD_OPTION`. */
+export function checkRetry(retry: QueueRetryOptions): RetryRules {
   if (!isRecord(retry))
     throw badOption('retry', retry, 'expected an object such as { attempts: 3 }')
   refuseBullMqOptions(retry, 'retry.')

@@ -1,5 +1,6 @@
 /** The public types of `app.queue`, except `Queue`, which app/queues.ts has. docs/internals/recipes.md describes how a queue works. */
 import type { Call, CoordinationError } from '@conclave/core'
+import type { PointInTime } from '@conclave/runtime'
 import type { RecordedError } from '../jobs/runs/run-record.ts'
 import type { RetryOptions } from '../jobs/runs/run-rules.ts'
 import type { TimeLimits } from '../support/ownership/attempt.ts'
@@ -18,6 +19,15 @@ export interface QueueRetryOptions extends RetryOptions {
    * Default: `attempts`, but at most 3.
    */
   readonly crashes?: number | undefined
+}
+
+/** The options of `queue` that are not stored. They hold for all handles of the queue in this app. */
+export interface QueueDefaults {
+  /**
+   * The retries of the jobs that this app adds without `retry`, and of its worker if that has none. Default: `retry` of the
+   * worker.
+   */
+  readonly retry?: QueueRetryOptions | undefined
 }
 
 /** Options of one job, and of the call that adds it. */
@@ -46,7 +56,9 @@ export interface AddOptions extends AddCall {
   readonly priority?: number | undefined
   /** The time before the job may start, in ms, up to ten years. Default: 0. */
   readonly delayMs?: number | undefined
-  /** The retries of this job. With `{ attempts: 1 }` it runs at most once. Default: `retry` of the worker. */
+  /** The time from which the job may start, by the leader's clock, instead of `delayMs`. It may be in the past. Default: at once. */
+  readonly runAt?: PointInTime | undefined
+  /** The retries of this job. With `{ attempts: 1 }` it runs at most once. Default: `retry` of the queue, or else of the worker. */
   readonly retry?: QueueRetryOptions | undefined
   /** How long the job stays after it is done, with its result and its id, in ms, up to ten years. Default: `keep.ms` of the queue, or 0. */
   readonly keepMs?: number | undefined
@@ -115,7 +127,7 @@ export interface AddAllError extends CoordinationError {
 export interface WorkerOptions<Data = unknown> extends TimeLimits {
   /** The maximum number of jobs that run at a time in this process, from 1 to 1,000. Default: 10. */
   readonly concurrency?: number | undefined
-  /** The retries of jobs that were added without `retry`. Default: 15 attempts, over about 3 hours. */
+  /** The retries of jobs that were added without `retry`. Default: `retry` of the queue, or else 15 attempts, over about 3 hours. */
   readonly retry?: QueueRetryOptions | undefined
   /**
    * Runs once a job has failed for good, with the error of its last attempt, such as for a refund. It is stored, claimed and
@@ -158,7 +170,7 @@ export interface QueueJob<Data = unknown> extends Owner {
   readonly group: string | undefined
   /** The number of this attempt, from 1. It stays the same after `later`, a deploy or a crash. Each step, and `onFailed`, counts its own. */
   readonly attempt: number
-  /** When the job was first due: the time of `add` plus `delayMs`, by the leader's clock. */
+  /** When the job was first due: its `runAt`, or the time of `add` plus `delayMs`, by the leader's clock. */
   readonly plannedAt: Date
   /** Publishes a value of at most 1,024 bytes for `get` and `list`. It is stored within about a second. */
   readonly progress: (value: unknown) => void

@@ -45,6 +45,7 @@ test('jobs start by priority, delay and key, and an id adds one job', async () =
   await mails.add(mailAbout('old digest'), { id: 'digest-ada' })
 
   await mails.add(reminder, { delayMs: 86_400_000 })
+  await mails.add(reminder, { runAt: new Date('2030-05-01T09:00Z') }) // at once if that has passed
   await mails.add(resetLink, { priority: -1 }) // before those with the default of 0
   await mails.add(receipt, { id: 'receipt-7' }) // adds nothing while that job is there
   await mails.add(digest, { id: 'digest-ada', replace: true, delayMs: 60_000 }) // debounces
@@ -55,7 +56,7 @@ test('jobs start by priority, delay and key, and an id adds one job', async () =
   mails.work(({ data }) => subjects.push(data.subject), { concurrency: 1 })
   await group.advance(61_000)
   expect(subjects).toEqual(['reset', 'paid', 'first', 'second', 'digest'])
-  expect(await mails.counts()).toMatchObject({ waiting: 0, delayed: 1 })
+  expect(await mails.counts()).toMatchObject({ waiting: 0, delayed: 2 })
 })
 
 test('a queue keeps its limits for a process that passes none', async () => {

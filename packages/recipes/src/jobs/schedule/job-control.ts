@@ -13,9 +13,16 @@ import { latestRead } from '../../support/calls/latest-read.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy, type Entropy } from '../../support/entropy.ts'
 import { allRuns, jobRecordOf, type JobRecord } from '../runs/history.ts'
-import { request, type Operation, type Requests, type RequestsZnode } from '../runs/requests.ts'
+import {
+  openRequestMs,
+  request,
+  type Operation,
+  type Requests,
+  type RequestsZnode,
+} from '../runs/requests.ts'
+import { retryMsOf } from '../runs/run-record.ts'
 import { RunZnode, type Runner, type RunReading } from '../runs/run-znode.ts'
-import { readDetails, writeDetails } from './job-details.ts'
+import { readDetails, writeDetails, type JobDetails } from './job-details.ts'
 
 /** Options of `JobControl`. */
 export interface JobControlOptions {
@@ -69,14 +76,42 @@ export class JobControl {
 
   /** Reads the last attempt and the job's history, including skipped times, newest first. */
   async history(options?: ReadOptions): Promise<readonly JobRecord[]> {
+    const job = await this.#readWithDetails(options)
+    if (job === undefined) return []
+    return allRuns(job.details.history, job.stored).flatMap((stored) => jobRecordOf(stored) ?? [])
+  }
+
+  /**
+   * Reads when the next attempt or run is due, as the members have stored it: the current time if one is due already.
+   * Returns `undefined` if the job is paused, has no more times, or does not exist.
+   */
+  async nextRun(options?: ReadOptions): Promise<Date | undefined> {
+    const job = await this.#readWithDetails(options)
+    if (job === undefined) return undefined
+    const { stored, details } = job
+    const nowMs = this.#runner.clock.now()
+    if (openRequestMs(details, stored) !== undefined) return new Date(nowMs)
+    const dueMs = details.pausedMs === undefined ? (retryMsOf(stored) ?? stored.nextMs) : undefined
+    return dueMs === undefined ? undefined : new Date(Math.max(dueMs, nowMs))
+  }
+
+  /** Returns true from `pause()` until `resume()`. */
+  async isPaused(options?: ReadOptions): Promise<boolean> {
+    const { details } = await readDetails(this.#session, this.path, latestRead(options))
+    return details.pausedMs !== undefined
+  }
+
+  async #readWithDetails(
+    options: ReadOptions | undefined,
+  ): Promise<(RunReading & { readonly details: JobDetails }) | undefined> {
     const remaining = remainingLimits(options, this.#runner.clock)
     const reading = await this.#read(latestRead(options))
-    if (reading === undefined) return []
+    if (reading === undefined) return undefined
     const { details } = await readDetails(this.#session, this.path, {
       read: options?.read,
       ...remaining(),
     })
-    return allRuns(details.history, reading.stored).flatMap((stored) => jobRecordOf(stored) ?? [])
+    return { ...reading, details }
   }
 
   #read(options?: ReadOptions): Promise<RunReading | undefined> {

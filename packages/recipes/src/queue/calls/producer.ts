@@ -18,6 +18,7 @@ import type { Outbox } from '../outbox/outbox.ts'
 import { readIn } from './queue-control.ts'
 import type { QueueLink } from './queue-link.ts'
 import { resultOf } from './result.ts'
+import { inSendSpan } from '../traces.ts'
 import type {
   AddAllError,
   AddCall,
@@ -112,7 +113,7 @@ export class Producer {
     refuseBullMqOptions(options)
     checkCallOptions(options, keys)
     this.#link.checkMemory(what)
-    return checkJob(data, options ?? noOptions, this.#destination)
+    return checkJob(data, options ?? noOptions, this.#destination, this.#link.defaultRetry)
   }
 
   #checkAll(what: string, jobs: readonly NewJob[]): CheckedJob[] {
@@ -127,7 +128,7 @@ export class Producer {
           throw new CoordinationError('BAD_ARGUMENT', 'it has no field data: write { data }')
         refuseBullMqOptions(job)
         refuseUnknownKeys({ ...job }, newJobKeys)
-        return checkJob(job.data, job, this.#destination)
+        return checkJob(job.data, job, this.#destination, this.#link.defaultRetry)
       } catch (cause) {
         const message = `${what} has added nothing, because the job at index ${at} is invalid: ${messageOf(cause)}`
         throw new CoordinationError(codeOf(cause) ?? 'BAD_ARGUMENT', message, { cause })
@@ -143,14 +144,17 @@ export class Producer {
       checkCallOptions(call, addAllKeys)
       const checked = this.#checkAll(what, jobs)
       const limits = remainingLimits(call, this.#link.state.host.sessions.clock)
-      for (count = checked.length; added.length < count;) {
-        const change = addJobs(nextPartOf(checked, added.length))
-        const { placed, refusal } = await this.#link.submit(what, change, limits())
-        for (const { id, isNew } of placed) added.push({ id, isNew })
-        this.#link.noWorkerWarning.onAdded()
-        if (refusal !== undefined) throw refusal
-      }
-      return added
+      count = checked.length
+      return await inSendSpan(this.#link.state.name, checked, async (traced) => {
+        while (added.length < count) {
+          const change = addJobs(nextPartOf(traced, added.length))
+          const { placed, refusal } = await this.#link.submit(what, change, limits())
+          for (const { id, isNew } of placed) added.push({ id, isNew })
+          this.#link.noWorkerWarning.onAdded()
+          if (refusal !== undefined) throw refusal
+        }
+        return added
+      })
     } catch (error) {
       throw addAllError(error, added, count)
     }
@@ -172,23 +176,26 @@ export class Producer {
     jobs: readonly CheckedJob[],
     { signal, timeoutMs }: Call,
   ): Promise<AddedJob[]> {
-    if (this.#outbox === undefined) {
+    const outbox = this.#outbox
+    if (outbox === undefined) {
       const advice =
         "it needs the transaction's PostgreSQL database as the ensemble. Set ENSEMBLE to that postgres:// URL, in development too, and pass join() those options or their peer. Without tx, the job is stored at once"
       throw badSecretOption('tx', tx, advice)
     }
     if (jobs.length === 0) return []
     const call = { what, queue: this.#link.state.name, signal, timeoutMs }
-    const added = await this.#outbox.add(call, tx, jobs)
+    const added = await inSendSpan(call.queue, jobs, (traced) => outbox.add(call, tx, traced))
     this.#link.noWorkerWarning.onAdded()
     return added
   }
 
-  async #addOne(what: string, job: CheckedJob, call: Call | undefined): Promise<PlacedJob> {
-    const { placed, refusal } = await withCaller(this.#link.submit(what, addJobs([job]), call))
-    if (refusal !== undefined) throw refusal
-    this.#link.noWorkerWarning.onAdded()
-    return placed[0] as PlacedJob
+  #addOne(what: string, job: CheckedJob, call: Call | undefined): Promise<PlacedJob> {
+    return inSendSpan(this.#link.state.name, [job], async (traced) => {
+      const { placed, refusal } = await withCaller(this.#link.submit(what, addJobs(traced), call))
+      if (refusal !== undefined) throw refusal
+      this.#link.noWorkerWarning.onAdded()
+      return placed[0] as PlacedJob
+    })
   }
 }
 

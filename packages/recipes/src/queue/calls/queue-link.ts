@@ -1,7 +1,8 @@
 /** Connects the calls of one queue to its writer. All queues of an app share one write queue, with a lane for each. */
-import type { Call } from '@conclave/core'
+import { CoordinationError, type Call } from '@conclave/core'
 import { housekeeping } from '../../support/calls/binding.ts'
 import { WriteQueue } from '../../support/writes/write-queue.ts'
+import type { RetryRules } from '../format/job-batch.ts'
 import { Outbox, type OutboxSource } from '../outbox/outbox.ts'
 import { NoWorkerWarning } from './no-worker-warning.ts'
 import { QueueState, type QueueHost } from '../queue-state.ts'
@@ -22,6 +23,8 @@ export class QueueLink {
   readonly lingering = new LingeringJobs()
   /** Shared by all queues of the app. */
   readonly pacer: StartPacer
+  /** The option `retry` that this app has given the queue. */
+  defaultRetry: RetryRules | undefined
   readonly #writes: WriteQueue<Change, unknown>
 
   constructor(state: QueueState, writes: WriteQueue<Change, unknown>, pacer: StartPacer) {
@@ -30,6 +33,14 @@ export class QueueLink {
     this.writer = new QueueWriter(state)
     this.noWorkerWarning = new NoWorkerWarning(state)
     this.#writes = writes
+  }
+
+  /** Notes the option `retry` of a call of `app.queue`. Throws `BAD_OPTION` if an earlier call had another value. */
+  giveRetry(retry: RetryRules): void {
+    const [own, other] = [JSON.stringify(retry), JSON.stringify((this.defaultRetry ??= retry))]
+    if (own === other) return
+    const message = `option retry of ${this.state.what} is ${own}, but this app has already used the queue with ${other}: give the same value, or leave it out`
+    throw new CoordinationError('BAD_OPTION', message)
   }
 
   /** Throws `BUSY` if this process has no memory for further calls. Call it before data is encoded. */

@@ -4,6 +4,7 @@
  */
 import type { ReadResult } from '@conclave/core'
 import type { RecordedError } from '../../jobs/runs/run-record.ts'
+import type { TraceCarrier } from '../../support/tracing.ts'
 import { formatPlace, type JobPlace } from './layout.ts'
 import { logWeightOf, type QueueStep, type StepLog } from './step-log.ts'
 import { format, parseStored } from './stored-json.ts'
@@ -21,7 +22,7 @@ const unreadMs = 5_000
 
 /**
  * - `waiting`: it is due, and waits for a worker, a limit, or an earlier job of its key.
- * - `delayed`: it waits for its `delayMs`, a retry, the time of `later`, the end of a `sleep`, or a signal.
+ * - `delayed`: it waits for its `delayMs` or `runAt`, a retry, the time of `later`, the end of a `sleep`, or a signal.
  * - `running`: a worker has claimed it.
  * - `failed`: it has no attempt left.
  * - `done`: it has finished, and stays for its `keepMs`.
@@ -45,6 +46,12 @@ export interface JobTerms {
   readonly group?: string | undefined
   /** Counts from the creation of the batch, so that a producer needs no clock. */
   readonly delayMs?: number | undefined
+  /** Overrides `delayMs`, for `runAt` or a retry. */
+  readonly dueMs?: number | undefined
+  /** The first `dueMs`, if that is from `runAt`. */
+  readonly runAtMs?: number | undefined
+  /** The context of the span that has added it. Like `group`, it does not count against `maxBytes`. */
+  readonly trace?: TraceCarrier | undefined
   readonly keepMs?: number | undefined
   /** True if a call of `run` waits for its result. Beyond `keepMs`, nobody else sees that. */
   readonly isAwaited?: true | undefined
@@ -86,8 +93,6 @@ export interface Job extends JobTerms {
   readonly hookAttempts?: number | undefined
   /** When a failed job whose hook is done is deleted. */
   readonly expiryMs?: number | undefined
-  /** Overrides `delayMs`, for a retry. */
-  readonly dueMs?: number | undefined
   readonly endedMs?: number | undefined
   readonly error?: RecordedError | undefined
   /** MessagePack in base64. */
@@ -189,12 +194,16 @@ export function isSparse({ jobs, bytes }: BatchContent): boolean {
 
 /** Returns when a job of a batch that was created at `createdMs` is due. */
 export function dueMsOf(job: Job, createdMs: number): number {
-  return job.dueMs ?? createdMs + (job.delayMs ?? 0)
+  const { dueMs, runAtMs, delayMs = 0 } = job
+  if (dueMs === undefined) return createdMs + delayMs
+  // A `runAt` in the past neither overtakes other jobs, nor counts as a long wait.
+  return dueMs === runAtMs ? Math.max(dueMs, createdMs) : dueMs
 }
 
 /** Returns true if a waiting job is not due yet. One without a delay is due whatever the estimate of the clock says. */
 export function isDelayed(job: Job, createdMs: number, nowMs: number): boolean {
-  return (job.dueMs ?? job.delayMs) !== undefined && dueMsOf(job, createdMs) > nowMs
+  if (job.dueMs !== undefined) return job.dueMs > nowMs
+  return job.delayMs !== undefined && createdMs + job.delayMs > nowMs
 }
 
 /** Returns true for *history*: a job that is done, or has failed and was handled by `onFailed`. */

@@ -11,6 +11,7 @@ import type { Supervisor } from '../../support/ownership/supervisor.ts'
 import { checkLongTime } from '../arguments.ts'
 import { digestOf, keyOf, logLimits, savedCountOf, type QueueStep } from '../format/step-log.ts'
 import { Fatal, Later } from '../thrown-ends.ts'
+import { inStepSpan } from '../traces.ts'
 import type { End } from '../transitions.ts'
 import type { WaitForOptions, WaitForResult } from '../types.ts'
 import { checkStepName, checkWaitOptions, entryOf, valueOf } from './arguments.ts'
@@ -173,7 +174,7 @@ export class AttemptSteps {
     this.#running.add(step)
     this.#host.showLater(this)
     try {
-      const returned = callingStep.begin(step, fn)
+      const returned = callingStep.begin(step, () => inStepSpan(step.name, fn))
       // The function may reuse a value that it returns at once.
       const value: unknown = isThenable(returned) ? await returned : returned
       if (value instanceof Fatal || value instanceof Later) throw value

@@ -8,6 +8,7 @@ import { attempt, type Ending } from '../../support/ownership/attempt.ts'
 import { attemptOf, idOf } from '../format/job-batch.ts'
 import type { AttemptSteps } from '../steps/attempt-steps.ts'
 import { Fatal, Later } from '../thrown-ends.ts'
+import { endAttemptSpan, startAttemptSpan } from '../traces.ts'
 import { advanced, backoffMsOf, isRepeatable, type End } from '../transitions.ts'
 import type { Claim } from './claims.ts'
 import { JobCall, type CallContext } from './job-call.ts'
@@ -55,7 +56,9 @@ export async function runJob(claim: Claim, context: RunContext): Promise<End> {
     if (call.hasAborted && signal.why === 'stopped' && invocation.isRepeatable)
       context.onStopped(claim)
   })
-  const ending = await attempt(supervisor, invocation, () => call.begin(binding, onError))
+  const span = startAttemptSpan(state.name, claim)
+  const begin = (): Promise<void> => call.begin(binding, onError)
+  const ending = await attempt(supervisor, invocation, span ? () => span.around(begin) : begin)
   if (rules.abandonAfterMs === undefined) binding.endAfterWrites()
   signal.release()
   if (ending.writes !== undefined) await ending.writes
@@ -63,6 +66,7 @@ export async function runJob(claim: Claim, context: RunContext): Promise<End> {
     ending.state === 'done' || (ending.abort === 'lost' && call.couldStopEarly === false)
   const end = isDone ? call.completion : endOf(ending, claim, call.steps, context)
   call.close(end)
+  if (span) endAttemptSpan(span, end, ending.state === 'done' ? undefined : causeOf(ending.error))
   // The worker reports the crash that fails the job.
   if (end.type === 'interrupted' && !end.isLast && !isRevoked(signal) && !(isReported as boolean))
     onError(

@@ -184,7 +184,7 @@ export class WorkerPlan implements Plan {
       const { place, job } = claim
       const createdMs = this.#draft.stored(place.batch)?.createdMs ?? mtime
       claim.zxid = mzxid
-      claim.plannedMs = createdMs + (job.delayMs ?? 0)
+      claim.plannedMs = job.runAtMs ?? createdMs + (job.delayMs ?? 0)
       claim.startByMs = claim.isPrefetched ? localMs + maxPrefetchMs : this.#sentMs + this.#withinMs
       if (this.#withinMs !== Infinity) claim.countedMs = mtime + 1 + this.#withinMs
       const znode = claim.data ? undefined : data?.get(dataPathOf(state.layout, place, job))
@@ -375,7 +375,9 @@ export class WorkerPlan implements Plan {
     if (added.some(({ jobs }) => jobs[0]?.group !== undefined)) return
     for (const { name, jobs, data } of added.sort((a, b) => a.priority - b.priority)) {
       const free = jobs.filter(
-        (job) => (job.key ?? job.after ?? job.delayMs) === undefined && index.mayRun(name, job),
+        (job) =>
+          (job.key ?? job.after ?? job.delayMs ?? job.dueMs) === undefined &&
+          index.mayRun(name, job),
       )
       const all = free.length > 0 ? Buffer.concat(data) : undefined
       for (const job of free)

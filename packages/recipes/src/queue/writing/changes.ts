@@ -195,7 +195,7 @@ export function retryJob(id: string): Change<boolean> {
       }
       const data = found?.state === 'failed' ? dataOf(found.place) : undefined
       if (found === undefined || data === undefined) return false
-      const { formerId, key, group, keepMs, retry } = found.job
+      const { formerId, key, group, keepMs, retry, trace } = found.job
       const holder = formerId === undefined ? undefined : foundAt(draft, draft.holderOf(formerId))
       if (holder?.job.fate !== undefined || (holder?.state ?? 'failed') !== 'failed') return false
       // Its hook may be running.
@@ -203,7 +203,7 @@ export function retryJob(id: string): Change<boolean> {
       const priority = draft.batch(found.place.batch)?.priority ?? 0
       const log = draft.takeLog(found.place)
       draft.put(found.place, discarded({ ...found.job, log: undefined }, 'replaced'))
-      const terms = { id: formerId ?? id, key, group, keepMs, retry, after, log }
+      const terms = { id: formerId ?? id, key, group, keepMs, retry, trace, after, log }
       draft.add(data, priority, holder ? takeOver(draft, holder, terms) : terms)
       return true
     },

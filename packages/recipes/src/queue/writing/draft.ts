@@ -316,10 +316,12 @@ function textBytesOf({
   retry,
   step,
   log,
+  trace,
 }: Job): number {
   const errorBytes = error === undefined ? 0 : 3 * JSON.stringify(error).length
   const stepBytes = (step ?? log) === undefined ? 0 : 3 * JSON.stringify([step, log]).length
-  const rest = stepBytes + (retry === undefined ? 200 : 300)
+  const traceBytes = trace === undefined ? 0 : 3 * JSON.stringify(trace).length
+  const rest = stepBytes + traceBytes + (retry === undefined ? 200 : 300)
   const nameLength = id.length + formerId.length + key.length + group.length
   return rest + 6 * nameLength + progress.length + errorBytes
 }
