@@ -14,6 +14,7 @@ import {
   writeResults,
   type Figures,
 } from './harness.ts'
+import { hitsBench } from './hits.bench.ts'
 import { largeTreeBench } from './large-tree.bench.ts'
 import { locksBench } from './locks.bench.ts'
 import { manySessionsBench } from './many-sessions.bench.ts'
@@ -29,6 +30,7 @@ const benches = [
   ...microBenches,
   logWritersBench,
   testKitBench,
+  hitsBench,
   bareBench,
   ensembleBench,
   stallsBench,

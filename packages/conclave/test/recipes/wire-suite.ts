@@ -48,6 +48,20 @@ export function wireSuite(
       expect(owned[1]?.size).toBe(0)
     })
 
+    test('getOrSet loads once for two processes, and does not undo a delete', async () => {
+      const address = await servers()
+      const apps = await Promise.all([join(address, '/loading'), join(address, '/loading')])
+      const [a, b] = [apps[0].map<number>('pages'), apps[1].map<number>('pages')]
+      for (const map of [a, b]) await map.set('first', 0)
+      let loadCount = 0
+      const calls = [a, b, a, b].map((map) => map.getOrSet('once', () => (loadCount += 1)))
+      expect(await Promise.all(calls)).toEqual([1, 1, 1, 1])
+
+      expect(await a.getOrSet('deleted', () => b.delete('deleted').then(() => 7))).toBe(7)
+      expect((await b.keys()).sort()).toEqual(['first', 'once'])
+      await Promise.all(apps.map((app) => app.close()))
+    })
+
     test('a queue keeps the order of keys, moves large data, and continues in a new session', async () => {
       const address = await servers()
       const apps = await Promise.all([

@@ -4,6 +4,7 @@ import { decodeEntry } from '@conclave/core/internal'
 import { unpackValue } from '../support/encoding/message-pack.ts'
 import { ignoring } from '../support/error-codes.ts'
 import { keyOf, Layout } from '../table/layout.ts'
+import { isReservation } from '../table/reservation.ts'
 
 /** A place in a map: a hash bucket, and the number of its entries before that place. */
 export type MapPosition = readonly [bucket: number, offset: number]
@@ -43,7 +44,7 @@ export async function readMapPage(
   const znodes = await session.findAll(paths, call)
   const entries = paths.flatMap((one, at) => {
     const [znode, entry] = [znodes[at], decodeEntry(znodes[at])]
-    if (znode === undefined || entry === undefined) return []
+    if (znode === undefined || entry === undefined || isReservation(entry)) return []
     return { key: keyOf(one, znode), expiresMs: entry.expiresMs, value: valueOf(entry.payload) }
   })
   return { entries, next }
@@ -57,7 +58,8 @@ export async function readMapEntry(
   call: Call,
 ): Promise<{ readonly expiresMs: number } | undefined> {
   const [znode] = await session.findAll([new Layout(path).pathOf(key)], call)
-  return decodeEntry(znode)
+  const entry = decodeEntry(znode)
+  return isReservation(entry) ? undefined : entry
 }
 
 function valueOf(payload: Uint8Array): unknown {

@@ -41,6 +41,9 @@ import { checkFunction } from '../support/option-checks.ts'
 import { maxChunkSize } from '../table/cursor.ts'
 import { checkKey, keyOf, keyToStore, plainKeyOf } from '../table/layout.ts'
 import type { ResultOf } from '../table/key-reads.ts'
+import { Miss, replaceReserved, reservationOf } from '../table/reservation.ts'
+import { getOrSet } from './loading/get-or-set.ts'
+import { brief, type LoadTarget } from './loading/load.ts'
 import { MapView } from './map-view.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 import { asPendingWrite } from '../support/calls/binding.ts'
@@ -60,8 +63,8 @@ export interface MapOptions extends SizeLimits {
 }
 
 /**
- * Options of `set`, `add`, `update` and `increment`. Without `timeoutMs`, a call gives up after 4 s without an answer of the
- * ensemble.
+ * Options of `set`, `add`, `update`, `increment` and `getOrSet`. Without `timeoutMs`, the first four give up after 4 s without an
+ * answer of the ensemble.
  */
 export interface MapWriteOptions extends Call {
   /**
@@ -106,6 +109,7 @@ export class SharedMap<T = unknown> {
   readonly #path: string
   #capacity: Capacity
   readonly #ttlMs: number | undefined
+  #loadTarget: LoadTarget | undefined
 
   /** @internal Call `app.map`. */
   constructor(tables: Tables, name: string, path: string, options: MapOptions = {}) {
@@ -137,6 +141,21 @@ export class SharedMap<T = unknown> {
       if (entry === undefined || entry.expiresMs === Infinity) return entry?.expiresMs
       return Math.max(1, Math.floor(entry.expiresMs - this.nowMs))
     })
+  }
+
+  /**
+   * Returns the value of a key. If there is none, it calls `load`, stores the result, and returns a copy of it. Concurrent calls
+   * in all processes share one load. The result is not stored if it is `undefined`, or if the key was written or deleted meanwhile.
+   * If the ensemble does not answer for a second, the call loads without it. `signal` and `timeoutMs` end the call, and not the load.
+   */
+  getOrSet<Loaded extends T | undefined = T>(
+    key: string,
+    load: () => Loaded | PromiseLike<Loaded>,
+    options?: MapWriteOptions,
+  ): Promise<T | Loaded> {
+    return rejecting(() =>
+      getOrSet(this.loadTarget, key, load, writeTtlOf(options), options),
+    ) as Promise<T | Loaded>
   }
 
   /** Stores a value, and replaces the earlier one and its expiry. */
@@ -372,6 +391,27 @@ export class SharedMap<T = unknown> {
     return new MapView(this.#tables.context.sessions, this.#path, maxStaleMs)
   }
 
+  /** @internal This map, as `getOrSet` uses it. */
+  get loadTarget(): LoadTarget {
+    return (this.#loadTarget ??= {
+      name: this.#name,
+      table: () => this.#table,
+      known: (key) => {
+        const entry = this.#table.reads.known(key)
+        return entry === 'unknown' ? undefined : valueOf(entry)
+      },
+      read: (key, limits) =>
+        this.#table.reads.find(`a read of ${this.#name}`, key, limits, valueOrMiss),
+      encode: (_, value) => this.#entryOf(value).payload,
+      adds: (key) => this.#adds(key),
+      fill: ({ what, key, ttlMs }, token, payload) => {
+        const entry = this.#entryWith(payload, ttlMs)
+        const change = replaceReserved(token, entry, this.#adds(key, entry))
+        return this.#table.write(what, key, change, brief)
+      },
+    })
+  }
+
   get #table(): Table {
     return this.#tables.use(this.#name, this.#path)
   }
@@ -398,7 +438,7 @@ export class SharedMap<T = unknown> {
     return valueOf(entry) as T | undefined
   }
 
-  #entryOf(value: unknown, ttlMs = this.#ttlMs): Entry {
+  #entryOf(value: unknown, ttlMs?: number): Entry {
     const to = {
       what: `the value for ${this.#name}`,
       maxBytes: maxValueBytes,
@@ -408,7 +448,10 @@ export class SharedMap<T = unknown> {
     if (value === undefined) {
       throw new CoordinationError('BAD_ARGUMENT', `${to.what} is undefined: delete the key instead`)
     }
-    const payload = packValue(value, to)
+    return this.#entryWith(packValue(value, to), ttlMs)
+  }
+
+  #entryWith(payload: Uint8Array, ttlMs = this.#ttlMs): Entry {
     return { payload, ttlMs: ttlMs === Infinity ? undefined : ttlMs, expiresMs: Infinity }
   }
 
@@ -423,7 +466,7 @@ export class SharedMap<T = unknown> {
 }
 
 /** Turns a throw into a rejection. An `async` function would keep another promise for each pending call. */
-function rejecting<Result>(begin: () => Promise<Result>): Promise<Result> {
+export function rejecting<Result>(begin: () => Promise<Result>): Promise<Result> {
   try {
     return begin()
   } catch (error) {
@@ -435,6 +478,10 @@ function rejecting<Result>(begin: () => Promise<Result>): Promise<Result> {
 
 function valueOf(entry: Entry | undefined): unknown {
   return entry && unpackValue(entry.payload)
+}
+
+function valueOrMiss(entry: Entry | undefined, stored: Entry | undefined): unknown {
+  return entry === undefined ? new Miss(reservationOf(stored)) : unpackValue(entry.payload)
 }
 
 function expiringOf<T>(entry: Entry | undefined): Expiring<T> | undefined {
@@ -455,7 +502,8 @@ function ttlOf({ ttlMs }: MapOptions): number | undefined {
   return durationOption(ttlMs, 'ttlMs', 1, maxDurationMs)
 }
 
-function writeTtlOf(options: MapWriteOptions | undefined): number | undefined {
+/** Checks the options of a write, and returns its `ttlMs`. */
+export function writeTtlOf(options: MapWriteOptions | undefined): number | undefined {
   return ttlOf(checkCallOptions(options, writeKeys))
 }
 

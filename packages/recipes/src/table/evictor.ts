@@ -8,6 +8,7 @@ import { sizeOf, type Entry, type Mutation, type Shortfall } from '@conclave/cor
 import type { Entropy } from '../support/entropy.ts'
 import { Cursor, type Found } from './cursor.ts'
 import type { Layout } from './layout.ts'
+import { isReservation } from './reservation.ts'
 
 /** A table with up to this many keys is evicted in exact order. */
 export const fullSampleSize = 256
@@ -163,7 +164,10 @@ function candidatesOf(
   return new Map(first.map((victim) => [victim.path, victim]))
 }
 
-function sampledOf({ path, znode, entry: { writtenMs, expiresMs } }: Found, rank: number): Sampled {
+function sampledOf({ path, znode, entry: sampled }: Found, rank: number): Sampled {
+  const { writtenMs } = sampled
+  // A key that is being loaded is the newest of all.
+  const expiresMs = isReservation(sampled) ? Infinity : sampled.expiresMs
   const apply: Victim['change']['apply'] = (entry) => ({
     entry: entry?.writtenMs === writtenMs ? undefined : entry,
     result: undefined,

@@ -5,6 +5,7 @@
  */
 import type { ReadResult } from '@conclave/core'
 import { earliestExpiryAfter } from '@conclave/core/internal'
+import { reservedExpiryMs } from './reservation.ts'
 import type { Ledger } from './size.ts'
 
 /** The index keeps 1/16 to 1/8 of the entries, so a scan costs at most 16 reads per entry that expires. */
@@ -37,6 +38,11 @@ export class ExpiryIndex {
     this.#horizonMs = Float64Array.from(this.#expiries.values()).sort()[this.#keptCount] ?? 0
     for (const [other, ms] of this.#expiries)
       if (ms >= this.#horizonMs) this.#expiries.delete(other)
+  }
+
+  /** Returns true if a key was reserved after the scan. That exhausts the index, because a reservation has always expired. */
+  missesReservations(ledger: Ledger): boolean {
+    return earliestExpiryAfter(znodesOf(ledger), this.#zxid) === reservedExpiryMs
   }
 
   /** Returns the paths of all entries that can have expired by `nowMs`, or `undefined` if only a scan can tell. */

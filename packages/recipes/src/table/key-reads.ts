@@ -41,8 +41,11 @@ const peek: Mutation<Entry | undefined> = {
 /** `in-order` reads what the replica has, in the order of the session. */
 type ReadKind = Consistency | 'in-order'
 
-/** Makes the result of a read. A further promise for that would add half to the memory of a burst. */
-export type ResultOf<T> = (entry: Entry | undefined) => T
+/**
+ * Makes the result of a read. A further promise for that would add half to the memory of a burst. `stored` is the entry even if it
+ * has expired.
+ */
+export type ResultOf<T> = (entry: Entry | undefined, stored: Entry | undefined) => T
 
 const asEntry: ResultOf<Entry | undefined> = (entry) => entry
 
@@ -81,9 +84,9 @@ class KeyRead implements Listed<KeyRead> {
     return this.call.isSettled
   }
 
-  resolve(entry: Entry | undefined): void {
+  resolve(entry: Entry | undefined, stored: Entry | undefined): void {
     try {
-      if (!this.isSettled) this.call.resolve(this.resultOf(entry))
+      if (!this.isSettled) this.call.resolve(this.resultOf(entry, stored))
     } catch (error) {
       this.call.reject(error)
     }
@@ -118,7 +121,7 @@ export class KeyReads {
   ): Promise<T> {
     const path = this.#pathOf(key)
     const known = options?.signal?.aborted === true ? 'unknown' : this.#knownAt(path)
-    if (known !== 'unknown') return Promise.resolve(resultOf(known))
+    if (known !== 'unknown') return Promise.resolve(resultOf(this.#unlessExpired(known), known))
     const read = this.#begin(what, path, options?.read ?? 'linearizable', options, resultOf)
     const promise = read.call.promise as Promise<T>
     if (read.isSettled) return promise
@@ -136,7 +139,8 @@ export class KeyReads {
 
   /** The same without waiting, if this thread has the latest entry. */
   known(key: string): Entry | undefined | 'unknown' {
-    return this.#knownAt(this.#pathOf(key))
+    const known = this.#knownAt(this.#pathOf(key))
+    return known === 'unknown' ? known : this.#unlessExpired(known)
   }
 
   /** Reads the entry as the replica has it. Such reads end in the order of their calls. Throws `BUSY`. */
@@ -170,7 +174,7 @@ export class KeyReads {
     }
     peeked.then(
       (entry) => {
-        for (const read of reads) read.resolve(this.#unlessExpired(entry))
+        for (const read of reads) read.resolve(this.#unlessExpired(entry), entry)
       },
       // A quota or an ACL that refuses the batch does not refuse a read.
       () => {
@@ -182,7 +186,7 @@ export class KeyReads {
     )
   }
 
-  /** The fast path, which needs no timeout. */
+  /** The fast path, which needs no timeout. The entry may have expired. */
   #knownAt(path: string): Entry | undefined | 'unknown' {
     if (this.#unsettled.of(path) !== undefined) return 'unknown'
     const { sessions, timeouts } = this.#reader.context
@@ -191,7 +195,7 @@ export class KeyReads {
     if (session === undefined || known === undefined) return 'unknown'
     timeouts.onImmediateAnswer()
     const entry = decodeEntry(known.value)
-    return this.#canJudge(entry, session) ? this.#unlessExpired(entry) : 'unknown'
+    return this.#canJudge(entry, session) ? entry : 'unknown'
   }
 
   #begin(
@@ -278,7 +282,7 @@ export class KeyReads {
       if (znode === 'unavailable') return this.#repeat(read, consistency)
       this.#reader.context.timeouts.onRead(this.#progress[read.kind])
       const entry = decodeEntry(znode)
-      if (this.#canJudge(entry, session)) read.resolve(this.#unlessExpired(entry))
+      if (this.#canJudge(entry, session)) read.resolve(this.#unlessExpired(entry), entry)
       else readInSession(this.#reader, read.call, (current) => this.#resultOf(read, znode, current))
     })
   }
@@ -309,7 +313,7 @@ export class KeyReads {
     this.#reader.context.timeouts.onRead(this.#progress[read.kind])
     const entry = decodeEntry(znode)
     if (entry && !this.#canJudge(entry, session)) await this.#reader.clock.learnFor(session, entry)
-    return read.resultOf(this.#unlessExpired(entry))
+    return read.resultOf(this.#unlessExpired(entry), entry)
   }
 
   /** Returns false if the entry's expiry needs a new sample of the leader's clock. */

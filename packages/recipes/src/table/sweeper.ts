@@ -15,7 +15,6 @@ import {
   noSize,
   parseBounds,
   parseSize,
-  removeExpired,
   sumOf,
   type Size,
 } from '@conclave/core/internal'
@@ -26,12 +25,15 @@ import { inSession } from '../support/calls/sessions.ts'
 import { Wakeup } from '../support/wakeup.ts'
 import { chunkSizeOf, Cursor } from './cursor.ts'
 import { ExpiryIndex } from './expiry-index.ts'
+import { sweepEntry } from './reservation.ts'
 import { readLedger, type Ledger } from './size.ts'
 import type { TableReader } from './table-reader.ts'
 import { submit } from './writer.ts'
 
 /** The pause between passes. It grows with the table, so that sweeping takes a small share of the time. */
 const pause = { minMs: 10_000, perKeyMs: 0.1, maxIdleMs: 3_600_000 }
+/** A map with new reservations would need a scan in each pass, so it gets one in this many. */
+const passesPerScan = 6
 /** How long an idle receipt is kept. Its writer needs it after a lost reply, to learn whether the write was applied. */
 const receiptMs = 600_000
 /** Up to `tolerated` receipts do not trigger a pass. A pass deletes at most `perPass`. */
@@ -43,6 +45,8 @@ export class Sweeper {
   readonly #wakeup: Wakeup
   #isUsed = true
   #size: Size = noSize
+  /** The local time of the last scan. */
+  #scannedMs = -Infinity
   #reportedCode: string | undefined
 
   constructor(reader: TableReader) {
@@ -92,7 +96,9 @@ export class Sweeper {
     if (!(await this.#beginPass(session, ledger)) || expiringCount <= 0) return
     const index = this.#reader.indexOf(session)
     const due = index.due(ledger, clock.earliestMs)
-    await (due ? this.#remove([...due], index, signal) : this.#scan(session, ledger, signal))
+    if (due) return this.#remove([...due], index, signal)
+    const isRecent = clock.localMs - this.#scannedMs < passesPerScan * pauseMsOf(ledger.size)
+    if (!isRecent || !index.missesReservations(ledger)) await this.#scan(session, ledger, signal)
   }
 
   /** Reads all entries, removes the expired ones, and builds the next index. */
@@ -115,13 +121,14 @@ export class Sweeper {
       await context.clock.sleep(0, signal)
     }
     this.#reader.onScanned(session, index)
+    this.#scannedMs = clock.localMs
   }
 
   /** Removes those of the entries that have expired, and keeps the others in the index. */
   async #remove(paths: string[], index: ExpiryIndex, signal: AbortSignal): Promise<void> {
     const what = `the sweep of ${this.#reader.name}`
     const remove = async (path: string): Promise<void> =>
-      index.set(path, await submit(this.#reader, what, path, removeExpired))
+      index.set(path, await submit(this.#reader, what, path, sweepEntry))
     const chunkSize = chunkSizeOf(this.#size)
     for (let at = 0; at < paths.length; at += chunkSize) {
       signal.throwIfAborted()

@@ -28,6 +28,8 @@ const maxPendingReads = 200_000
 export interface TableSessions extends Sessions {
   readonly currentSession: Session | undefined
   readonly onError: (error: unknown, work: string) => void
+  /** Set for an app. Its callbacks run when it closes, and the writes that they begin are flushed. */
+  readonly beforeClosing?: Set<() => void>
   /** True for an operator tool. It does not run the sweeper. */
   readonly isGuest?: boolean
 }

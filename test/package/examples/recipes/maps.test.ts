@@ -24,20 +24,17 @@ test('a login code is valid for a minute, and attempts are counted', async () =>
 test('a page is rendered once, and then comes from a direct map', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const path = '/home'
   let renderCount = 0
-  const render = (path: string): Promise<string> => Promise.resolve(`${path} ${(renderCount += 1)}`)
+  const render = (name: string): Promise<string> => Promise.resolve(`${name} ${(renderCount += 1)}`)
 
   const pages = app.map<string>('pages', { direct: true, ttlMs: 600_000 })
 
-  async function pageOf(path: string): Promise<string> {
-    const cached = await pages.get(path)
-    if (cached !== undefined) return cached
-    const page = await render(path)
-    await pages.set(path, page)
-    return page
-  }
+  const page = await pages.getOrSet(path, () => render(path))
+  expect([page, await pages.getOrSet(path, () => render(path))]).toEqual(['/home 1', '/home 1'])
+  await pages.delete(path) // after the page has changed
 
-  expect([await pageOf('/home'), await pageOf('/home')]).toEqual(['/home 1', '/home 1'])
+  expect(await pages.getOrSet(path, () => render(path))).toBe('/home 2')
 })
 
 test('Keyv stores in a map', async () => {

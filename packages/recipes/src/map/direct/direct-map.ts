@@ -13,7 +13,17 @@ import type { Readers } from '../../support/encoding/plain-data.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { checkKey } from '../../table/layout.ts'
 import { capacityOf, type Tables } from '../../table/table.ts'
-import { checkRead, SharedMap, type MapWriteOptions, type PrefixOptions } from '../shared-map.ts'
+import { Miss } from '../../table/reservation.ts'
+import { getOrSet } from '../loading/get-or-set.ts'
+import type { LoadCall, LoadTarget } from '../loading/load.ts'
+import {
+  checkRead,
+  rejecting,
+  SharedMap,
+  writeTtlOf,
+  type MapWriteOptions,
+  type PrefixOptions,
+} from '../shared-map.ts'
 import type { DirectMaps } from './direct-maps.ts'
 import { isFreed, sizeOf, type Held, type HeldValues } from './held-values.ts'
 import type { Deleting } from './invalidations.ts'
@@ -54,6 +64,7 @@ export class DirectMap<T = unknown> {
     delete: (key, call) => this.#delete(key, call),
     clear: (call) => this.#clear(call),
   }
+  #target: LoadTarget | undefined
 
   /** @internal Call `app.map`. */
   constructor(
@@ -98,6 +109,21 @@ export class DirectMap<T = unknown> {
         : this.#index.ttl(key, options).catch((error: unknown) => this.#throwUnlessMiss(error)),
     ])
     return isHit ? ttlMs : undefined
+  }
+
+  /**
+   * Returns the value of a key. If there is none, it calls `load`, stores the result, and returns a copy of it. Concurrent calls
+   * in all processes share one load. The result is not stored if it is `undefined`, or if the key was written or deleted meanwhile.
+   * If the ensemble does not answer for a second, the call loads without it. `signal` and `timeoutMs` end the call, and not the load.
+   */
+  getOrSet<Loaded extends T | undefined = T>(
+    key: string,
+    load: () => Loaded | PromiseLike<Loaded>,
+    options?: MapWriteOptions,
+  ): Promise<T | Loaded> {
+    return rejecting(() =>
+      getOrSet(this.#loadTarget, key, load, writeTtlOf(options), options),
+    ) as Promise<T | Loaded>
   }
 
   /**
@@ -216,8 +242,7 @@ export class DirectMap<T = unknown> {
     options: ReadOptions | undefined,
     use: (held: Held) => Result,
   ): Promise<Result | undefined> {
-    const values = this.#values
-    const before = values.peek(key)
+    const before = this.#values.peek(key)
     const deadlineMs = this.#maps.deadlineOf(options)
     if (this.#awaitsDeletion(key)) {
       checkRead(key, options, `map ${this.#name}`)
@@ -231,16 +256,73 @@ export class DirectMap<T = unknown> {
       this.#throwUnlessMiss(error)
       return undefined
     }
+    return this.#use(key, id, before, use, options?.signal, deadlineMs)
+  }
+
+  /** The rest of a read, which has found this id. `before` is what this process had for the key when the read began. */
+  #use<Result>(
+    key: string,
+    id: string | undefined,
+    before: Held | undefined,
+    use: (held: Held) => Result,
+    signal: AbortSignal | undefined,
+    deadlineMs: number,
+  ): Result | undefined | Promise<Result | undefined> {
+    const values = this.#values
     // A later write of this app may have replaced `before` already.
     const own = id && (values.find(key, id) ?? (before?.id === id ? before : undefined))
     if (own && !isFreed(own)) return use(own)
     values.swap(key, before, undefined)
     if (id === undefined) return undefined
-    const bytes = await this.#maps.fetch([this.#name, key, id], options?.signal, deadlineMs)
-    // Concurrent reads share the bytes, so another one may have stored and lost them.
-    const fetched = bytes && { id, bytes }
-    values.swap(key, undefined, fetched)
-    return fetched && !isFreed(fetched) ? use(fetched) : undefined
+    return this.#maps.fetch([this.#name, key, id], signal, deadlineMs).then((bytes) => {
+      // Concurrent reads share the bytes, so another one may have stored and lost them.
+      const fetched = bytes && { id, bytes }
+      values.swap(key, undefined, fetched)
+      return fetched && !isFreed(fetched) ? use(fetched) : undefined
+    })
+  }
+
+  get #loadTarget(): LoadTarget {
+    const index = this.#index.loadTarget
+    return (this.#target ??= {
+      ...index,
+      known: (key) => {
+        const id = this.#awaitsDeletion(key) ? undefined : (index.known(key) as string | undefined)
+        const held = id === undefined ? undefined : this.#values.find(key, id)
+        return held && decode(held)
+      },
+      read: (key, limits) => this.#valueOrMiss(key, limits),
+      encode: (key, value) => this.#encode(key, value as T),
+      fill: (call, token, bytes) => this.#fill(call, token, bytes),
+    })
+  }
+
+  async #valueOrMiss(key: string, limits: Call): Promise<unknown> {
+    if (this.#awaitsDeletion(key)) return undefined
+    const before = this.#values.peek(key)
+    const deadlineMs = this.#maps.deadlineOf(limits)
+    const found = (await this.#index.loadTarget.read(key, limits)) as string | Miss
+    const id = found instanceof Miss ? undefined : found
+    const value: unknown = await this.#use(key, id, before, decode, undefined, deadlineMs)
+    if (value !== undefined) return value
+    return id === undefined ? found : new Miss(undefined, id)
+  }
+
+  async #fill(call: LoadCall, token: string, bytes: Uint8Array): Promise<boolean> {
+    const [values, index] = [this.#values, this.#index.loadTarget]
+    // A copy, because a dropped value is freed while callers may still decode theirs.
+    const held = { bytes: bytes.slice(), id: this.#maps.newId() }
+    const release = this.#maps.reserve(call.what, bytes.length)
+    let isStored = false
+    values.beginFill(held)
+    try {
+      // A waiter that finds the id before it can fetch the value would load again.
+      await this.#maps.reachable(undefined, Infinity)
+      return (isStored = await index.fill(call, token, index.encode(call.key, held.id)))
+    } finally {
+      release()
+      values.endWrite(call.key, held, isStored)
+    }
   }
 
   #awaitsDeletion(key: string): boolean {

@@ -64,6 +64,11 @@ export class HeldValues {
     this.#lastWrites.set(key, held)
   }
 
+  /** Like `beginWrite`, for a write that may not apply. So it overtakes no other. */
+  beginFill(held: Held): void {
+    this.#writing.set(held.id, held)
+  }
+
   /** Returns true if a later write of the key has begun since this one. */
   isOvertaken(key: string, held: Held): boolean {
     return this.#lastWrites.get(key) !== held

@@ -14,6 +14,8 @@ import { explainSilence, gaveUp, maxStartMs, type Waited } from './wait-timeout.
 
 /** The timeout of a call without `timeoutMs`, the same as for `tryLock`. */
 const defaultLimitMs = 4_000
+/** The same for a call with `isBrief`. */
+const briefLimitMs = 1_000
 const tickMs = 250
 /** Replaces the default timeout while an answer is unlikely. */
 const failFastMs = 50
@@ -26,7 +28,10 @@ interface TimeoutHost extends StorageWitness {
   readonly closing: Abortable
 }
 
-type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'behind' | 'giveUp' | 'fail'>
+type WaitingCall = Pick<
+  PendingCall<unknown>,
+  'sinceTick' | 'isBrief' | 'behind' | 'giveUp' | 'fail'
+>
 
 /** When a group of reads last got an answer. */
 export interface Progress {
@@ -40,6 +45,8 @@ export class PendingCall<T> {
   readonly what: string
   /** The tick at which the call began. Only set if the default timeout applies. */
   sinceTick = 0
+  /** See `TimedCall`. */
+  isBrief = false
   /** Set while a read waits behind others of its burst. Their answers restart its default timeout. */
   behind: Progress | undefined
   /** True while the call is part of a write whose outcome is unknown. */
@@ -123,6 +130,8 @@ export class PendingCall<T> {
 /** The options of a call. With `neverFailsFast`, the full timeout applies even during a known outage. */
 export interface TimedCall extends Call {
   readonly neverFailsFast?: boolean
+  /** Shortens the default timeout, for a caller that can do without the answer. Its end makes no other call fail fast. */
+  readonly isBrief?: boolean
 }
 
 export interface CallTimeoutOptions {
@@ -195,6 +204,7 @@ export class CallTimeouts {
         : undefined
     if (hasDefault) {
       call.sinceTick = this.#tick
+      call.isBrief = options?.isBrief === true
       this.#calls.add(call)
       if (this.#timer === undefined) this.#startTimer()
     }
@@ -270,12 +280,15 @@ export class CallTimeouts {
       const isStarting = this.#host.isStarting === true
       if (wasStarting && !isStarting) this.#answeredTick = this.#tick
       const limitMs = isStarting ? maxStartMs : this.#limitMs
-      // A call times out if both its start and the last reply were at or before this tick.
-      const lastTick = this.#tick - 1 - limitMs / tickMs
-      for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
-        if (call.sinceTick > lastTick || (call.behind?.tick ?? -Infinity) > lastTick) continue
-        this.#hasTimedOut = true
-        this.#giveUp(call, limitMs)
+      const msSince = (tick: number): number => (this.#tick - 1 - tick) * tickMs
+      const isSilent = msSince(this.#answeredTick) >= Math.min(limitMs, briefLimitMs)
+      for (const call of isSilent ? this.#calls : []) {
+        const ownMs = call.isBrief ? briefLimitMs : limitMs
+        // A call times out if both its start and the last reply were that long ago.
+        if (msSince(Math.max(call.sinceTick, call.behind?.tick ?? 0, this.#answeredTick)) < ownMs)
+          continue
+        this.#hasTimedOut ||= !call.isBrief
+        this.#giveUp(call, ownMs)
       }
       this.#timer = undefined
       if (this.#calls.size > 0) this.#startTimer()
