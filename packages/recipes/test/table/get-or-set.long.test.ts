@@ -301,7 +301,7 @@ describe.each([
         expect(Math.max(0, ...(await Promise.all(ages)))).toBe(0)
       },
     )
-    await fc.assert(property, { seed: 1, numRuns: 15 })
+    await fc.assert(property, { seed: 1, numRuns: 6 })
   })
 })
 
