@@ -290,6 +290,6 @@ await runSuite<Extent>(
     short: { outageMs: 100_000, killCount: 1 },
     usual: Object.keys(isDatabase(cloud) ? databasePrograms : programs),
     sample,
-    laneCount: 4,
+    laneCount: 2,
   },
 )
