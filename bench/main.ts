@@ -6,5 +6,6 @@ await runNamed('bench', {
   compare: ['bench/compare/main.ts', 'beside Apache ZooKeeper, etcd, Redis and PostgreSQL'],
   direct: ['bench/direct.ts', 'direct channels'],
   transactions: ['bench/transactions.ts', 'jobs in SQL transactions'],
+  operating: ['bench/operating.ts', "an operator's reads of a full queue"],
   pair: ['bench/pair.ts', 'the pauses of two replicas'],
 })

@@ -37,7 +37,18 @@ test('queues counts the jobs, and lists a queue in trouble first', async () => {
   expect(
     (await queues('/counted')).out.split('\n').map((line) => line.trim().split(/ {2,}/)),
   ).toEqual([
-    ['QUEUE', 'CONDITION', 'WAITING', 'OLDEST', 'DELAYED', 'RUNNING', 'FAILED', 'WORKERS', 'USED'],
+    [
+      'QUEUE',
+      'CONDITION',
+      'WAITING',
+      'OLDEST',
+      'DELAYED',
+      'RETRYING',
+      'RUNNING',
+      'FAILED',
+      'WORKERS',
+      'USED',
+    ],
     [
       '/counted/queues/mails',
       'failed',
@@ -45,11 +56,12 @@ test('queues counts the jobs, and lists a queue in trouble first', async () => {
       expect.stringMatching(/^\d+ s$/),
       '0',
       '0',
+      '0',
       '1',
       '0',
       '0 %',
     ],
-    ['/counted/queues/a-calm', 'ok', '0', '-', '1', '0', '0', '0', '0 %'],
+    ['/counted/queues/a-calm', 'ok', '0', '-', '1', '0', '0', '0', '0', '0 %'],
     [''],
   ])
   expect(JSON.parse((await queues('/counted/queues/mails', '--json')).out)).toMatchObject({
@@ -147,6 +159,24 @@ test('an operator retries all failed jobs once, although they fail again, and th
   const cleared = await queues('clear', 'bounces', '--state', 'failed', '--json')
   expect(JSON.parse(cleared.out)).toMatchObject({ result: 'removed', count: 1_100 })
   expect(await queue.counts()).toMatchObject({ failed: 0, delayed: 1 })
+})
+
+test('an operator counts the errors, and lists, retries and clears the jobs of one', async () => {
+  const queue = (await service('/grouped')).queue('letters')
+  await addFailed(queue, 'a', 'no mailbox ada@example.com')
+  await addFailed(queue, 'b', 'the provider is down')
+  await addFailed(queue, 'c', 'no mailbox bob@example.com')
+
+  const [, first = '', second = ''] = (await queues('errors', 'letters')).out.split('\n')
+  expect(first).toMatch(/^\w{12} +2 +0 +Error: no mailbox bob@example.com/)
+  const [bounce, outage] = [first.slice(0, 12), second.slice(0, 12)]
+  const listed = await queues('list', 'letters', '--error', bounce, '--newest')
+  expect(listed.out).toMatch(/^ID .* STARTED +ENDED .*\nc .*\na .*\n$/)
+  expect((await queues('retry-all', 'letters', '--error', outage)).out).toBe('retried 1 job\n')
+  const clear = ['clear', 'letters', '--state', 'failed', '--older-than-ms']
+  expect((await queues(...clear, '3600000')).out).toBe('removed 0 jobs\n')
+  expect((await queues(...clear, '0', '--error', bounce)).out).toBe('removed 2 jobs\n')
+  expect(await queue.counts()).toMatchObject({ failed: 0, waiting: 1 })
 })
 
 test('an operator deletes a queue that has jobs only with --drop-jobs', async () => {

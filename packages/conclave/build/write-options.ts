@@ -52,6 +52,7 @@ limits, timing, ZooKeeper's port, sessions and backups, and the flags of the com
         QueueKeep: 'The option `keep` of a queue.',
         JobListOptions: 'For `list()` of a queue.',
         ClearOptions: 'For `clear()` of a queue.',
+        RetryAllOptions: 'For `retryAll()` of a queue.',
         WaitForOptions: "For `waitFor()` of a queue's job.",
         QueueDeleteOptions: 'For `delete()` of a queue.',
         LockCall: 'For `app.lock()`.',

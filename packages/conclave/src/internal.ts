@@ -9,7 +9,7 @@ export {
   jobCondition,
   openMap,
   openQueue,
-  queueCondition,
+  queueConditions,
   troubledFirst,
   type JobCondition,
 } from '@conclave/recipes'

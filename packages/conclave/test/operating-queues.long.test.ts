@@ -1,6 +1,6 @@
 /** What operators see of work queues. test/package/dashboard has the pages in a browser. */
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics'
-import { queueCondition } from '@conclave/recipes'
+import { queueConditions } from '@conclave/recipes'
 import { dashboard } from 'conclave/dashboard'
 import { instrument, register } from 'conclave/metrics'
 import { join, overview, type App } from 'conclave/recipes'
@@ -49,7 +49,7 @@ test('a backlog is unattended after a minute without a worker, unless its queue 
   await using group = await ensemble({ peers: 1 })
   await using app = await shop(group)
   const conditions = async (): Promise<string[]> =>
-    (await app.queues()).map((queue) => `${queue.name} ${queueCondition(queue)}`)
+    (await app.queues()).map((queue) => `${queue.name} ${queueConditions(queue).join()}`)
   await app.queue('large', { maxBytes: 100_000 }).add('x'.repeat(96_000), { delayMs: 1e9 })
   await app.queue('mails').add('ada')
   expect(await conditions()).toEqual(['large full', 'mails ok'])
@@ -84,6 +84,7 @@ test('the counts are metrics in prom-client and OpenTelemetry', async () => {
   ).toEqual({
     ...{ jobs_waiting: 2, jobs_delayed: 1, jobs_running: 0, jobs_failed: 0, workers: 0, paused: 0 },
     ...{ groups_waiting: 1, groups_largest: 2, jobs_sleeping: 0, jobs_awaiting_signal: 0 },
+    jobs_retrying: 0,
     oldest_waiting_seconds: expect.closeTo(90, -1) as number,
     size_bytes: (await app.queue('mails/out').counts()).bytes,
     limit_bytes: 64 * 2 ** 20,
@@ -147,7 +148,7 @@ test('the dashboard and the metrics show where jobs with steps are, and no resul
   const address = `http://localhost/?queue=${encodeURIComponent(path)}`
   const page = await (await pages.fetch(new Request(address))).text()
 
-  expect(page).toMatch(/sleeps in cool.*waits for signal/s)
+  expect(page).toMatch(/waits for signal.*sleeps in cool/s)
   expect(page.match(/>\s*Run now/g)).toHaveLength(2)
   expect(page).not.toMatch(/<b>|the-reset-token/)
   expect(await registry.metrics()).toMatch(
@@ -166,11 +167,20 @@ test('the dashboard does not remove a job that has left the state in which it wa
     new Request('http://localhost/', {
       method: 'POST',
       headers: { 'conclave-dashboard': 'change', host: 'localhost' },
-      body: new URLSearchParams({ action: 'removeJob', znode: path, id: '"ada"', state: 'failed' }),
+      body: new URLSearchParams({
+        action: 'removeJob',
+        znode: path,
+        id: '"ada"',
+        state: 'failed',
+        added: '0',
+      }),
     }),
   )
 
-  expect([response.status, await response.text()]).toEqual([409, 'This job is no longer failed.'])
+  expect([response.status, await response.text()]).toEqual([
+    409,
+    'Job ada is no longer failed, so nothing was changed.',
+  ])
   expect((await mails.get('ada'))?.state).toBe('waiting')
 })
 

@@ -34,8 +34,10 @@ export { planKeysByNextTime, type FailedPlan, type SchedulesState } from './over
 export type { Place } from './overview/places.ts'
 export {
   countQueues,
-  queueCondition,
+  queueConditions,
   queuePathOf,
+  surveyQueue,
+  troubledQueuesFirst,
   type QueueCondition,
   type QueueState,
 } from './overview/queues.ts'
@@ -126,13 +128,15 @@ export { SaveWait } from './support/calls/save-wait.ts'
 export { warnOfError } from './support/application-callbacks.ts'
 export type { Queue } from './app/queues.ts'
 export type { Insertion, OutboxRow, OutboxTable, Survey } from './queue/outbox/outbox-table.ts'
-export { openQueue } from './queue/calls/open-queue.ts'
+export { findJob, openQueue } from './queue/calls/open-queue.ts'
+export { countDoneJobs, findQueues } from './queue/reading/inspection.ts'
 export type {
   AddAllError,
   AddCall,
   AddedJob,
   AddOptions,
   ClearOptions,
+  JobErrorGroup,
   JobListOptions,
   JobPage,
   ListedJob,
@@ -149,6 +153,7 @@ export type {
   QueueRate,
   QueueRetryOptions,
   QueueStep,
+  RetryAllOptions,
   StoredJob,
   WaitForOptions,
   WaitForResult,

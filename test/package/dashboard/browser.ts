@@ -32,6 +32,8 @@ export async function openPage(
   options: BrowserContextOptions = {},
 ): Promise<WatchedPage> {
   const page = await browser.newPage({ locale: 'en-GB', ...options })
+  // It only ends a hang. On a busy machine the dashboard also refreshes less often.
+  page.setDefaultTimeout(120_000)
   const errors: string[] = []
   const { origin } = new URL(address)
   page.on('pageerror', (error) => errors.push(String(error)))

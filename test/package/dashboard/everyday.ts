@@ -69,7 +69,7 @@ async function checkFailedChange(page: Page): Promise<void> {
   }
   await pause()
   await answer()
-  await page.locator('output', { hasText: 'The answer was 502.' }).waitFor()
+  await page.getByRole('alert').getByText('The answer was 502.').waitFor()
   await pause()
   // As when a refresh cannot read the job.
   await page.evaluate("document.querySelector('.buttons').remove()")

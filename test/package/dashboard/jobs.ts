@@ -52,8 +52,6 @@ export async function checkJobs(
   await page.getByRole('button', { name: 'Resume' }).waitFor()
   assert.equal(await job.nextRun(latest), undefined)
   say('it is run again and paused with the buttons of its page')
-  const at = process.argv.indexOf('--job-screenshot')
-  if (at > 0) await page.screenshot({ path: process.argv[at + 1] ?? 'job.png' })
   await checkPage(page.url())
   await checkReadOnly(browser, peer, new URL(page.url()).search, job)
   assert.equal(count, 3)

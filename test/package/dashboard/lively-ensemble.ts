@@ -91,3 +91,25 @@ export async function startShop(peers: readonly Peer[]): Promise<readonly App[]>
   await second.once('migration-42', () => 'done')
   return apps
 }
+
+/** Lets a worker send a backlog of mails, of which some fail. The queue is deleted at the end. */
+export async function startMails(app: App): Promise<AsyncDisposable> {
+  const mails = app.queue<number>('mails')
+  await mails.addAll(
+    Array.from({ length: 3_000 }, (_, data) => ({ data, id: `order-${7_000 + data}` })),
+  )
+  const worker = mails.work(
+    async ({ data, fatal }) => {
+      await delay(180 + (data % 50))
+      if (data % 17 === 0) throw fatal(new Error(`550 no mailbox customer${data}@example.com`))
+      if (data % 23 === 0) throw new Error('connect ETIMEDOUT 10.0.3.7:587')
+    },
+    { retry: { attempts: 5, backoffMs: 60_000 } },
+  )
+  return {
+    async [Symbol.asyncDispose]() {
+      await worker.stop()
+      await mails.delete({ dropJobs: true })
+    },
+  }
+}

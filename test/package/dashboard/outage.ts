@@ -76,7 +76,7 @@ async function checkOutage(browser: Browser, durationMs: number): Promise<number
     const noticedMs = performance.now() - sinceMs
     await sleep(sinceMs + durationMs - performance.now())
     for (const page of [one, other]) await checkOverview(page, database.port)
-    const refusal = ofJob.locator('#failed:visible, output', { hasText: 'shared storage' }).first()
+    const refusal = ofJob.locator('#failed:visible', { hasText: 'shared storage' }).first()
     await refusal.waitFor()
 
     await database.start()

@@ -44,15 +44,14 @@ export async function checkQueues(
     .getByRole('link', { name })
     .click()
   await page.getByRole('heading', { name: 'Failed jobs' }).waitFor()
-  const withError = page.locator('td', { hasText: `Error: </td></table>${markup}` })
+  const withError = page.locator('#queue-jobs td', { hasText: `Error: </td></table>${markup}` })
   assert.equal(await withError.count(), 25)
   assert.equal(await page.locator('img').count(), 0)
   assert(!(await page.content()).includes(secret), "the page has a job's data")
   await checkPage(page.url())
   await page.getByRole('link', { name: 'Next →' }).click()
-  await page.getByRole('link', { name: '← First' }).waitFor()
+  await page.getByRole('link', { name: '← Previous' }).waitFor()
   assert.equal(await withError.count(), failedCount - 25)
-  await page.getByRole('link', { name: '← First' }).click()
   say("a queue's failed jobs are listed without their data; markup in names and errors stays text")
 
   await checkReadOnly(browser, peer, page, queue)
@@ -73,7 +72,8 @@ async function operate(page: Page, queue: Queue, sent: readonly string[]): Promi
   await press('Retry', `key ${markup}`)
   await page.getByRole('link', { name: '1 waiting' }).waitFor()
   await press('Remove', 'mail-2')
-  await page.getByText(`${failedCount - 2} failed`).waitFor()
+  await page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click()
+  await page.getByRole('link', { name: `${failedCount - 2} failed` }).waitFor()
   assert.equal(await queue.get('mail-2'), undefined)
   await page.getByText('the oldest job has waited for').waitFor()
   assert.deepEqual(sent, [])
@@ -100,7 +100,7 @@ async function checkReadOnly(
     )
     await page.getByRole('heading', { name: 'Failed jobs' }).waitFor()
     assert.equal(await page.getByRole('button').count(), 0)
-    for (const action of ['pauseQueue', 'retryJob', 'removeJob']) {
+    for (const action of ['pauseQueue', 'retryJob', 'retryAll', 'removeJob']) {
       const body = new URLSearchParams({ action, znode, id: '"mail-1"', state: 'failed' })
       const headers = { 'conclave-dashboard': 'change' }
       assert.equal((await fetch(address, { method: 'POST', headers, body })).status, 403)

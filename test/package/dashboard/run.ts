@@ -1,192 +1,49 @@
 /**
- * `npm run suite -- dashboard`: the pages of `conclave/dashboard` in Chromium, on three peers with a service. With `--measure` it prints how long
- * the first screen takes with 10,000 znodes and 1,000 sessions, and with `--measure-queue` only what a backlog costs. With `--screenshot FILE` it also takes the picture of the
- * manual, and with `--job-screenshot FILE` one of a job's page. Needs Debian's `chromium`.
+ * `npm run suite -- dashboard [CHECK…]`: the pages of `conclave/dashboard` in one Chromium. Without a name, it runs all checks.
+ * `--pictures FOLDER` saves screenshots at 400 and 1,280 px, and from `tour` the pictures of the manual. With `--measure`, `tour` prints
+ * how long the first screen takes with 10,000 znodes and 1,000 sessions. Needs Debian's `chromium` and `nginx`.
  */
-import assert from 'node:assert/strict'
-import type { Browser, Page } from 'playwright-core'
-import type { Peer, Session } from 'conclave'
-import { Group, Lock } from 'conclave/recipes'
-import { sleep, until } from '../../support/processes/waiting.ts'
-import { openPage, startBrowser } from './browser.ts'
-import { checkEveryday } from './everyday.ts'
-import { checkFirstVisit } from './first-visit.ts'
-import { checkJobs } from './jobs.ts'
-import { checkKilledVoter } from './killed-voter.ts'
-import { startEnsemble, startShop } from './lively-ensemble.ts'
-import { measureQueue } from './queue-cost.ts'
-import { checkQueues } from './queues.ts'
+import { parseArgs } from 'node:util'
+import { startBrowser } from './browser.ts'
+import * as operating from './operating.ts'
+import * as setups from './setups.ts'
+import { Visit } from './site.ts'
+import { tour } from './tour.ts'
 
-const sessionCount = 1_000
-const znodeCount = 10_000
-const phone = { width: 390, height: 844 }
-const desktop = { width: 1_200, height: 960 }
-const hostile = '<img src=x onerror=alert(1)>\u202e\u0007'
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { pictures: { type: 'string' }, measure: { type: 'boolean' } },
+})
+const checks = new Map<string, readonly [(visit: Visit) => Promise<void>, string]>([
+  ['remove', [operating.removeOne, 'only the job that was meant is removed, after a confirmation']],
+  ['errors', [operating.groupErrors, 'errors are grouped and retried, and a job is found by id']],
+  ['page', [operating.stayOnPage, 'a retry keeps the page, and a list keeps its state']],
+  ['throughput', [operating.showThroughput, 'a backlog shows its rate, chart and time left']],
+  ['error', [operating.readError, 'a long error is wide and cut, and unfolds with its stack']],
+  ['states', [operating.showStates, 'each state of a queue has its badge']],
+  ['ages', [operating.growAges, 'without a write, ages grow and "no worker" appears']],
+  ['outage', [setups.inOutage, 'an outage shows the last counts, and denies no schedule']],
+  ['lock', [operating.followLock, "a lock's page has its waiters"]],
+  ['pause', [operating.pauseOnce, 'a double click on Pause pauses']],
+  ['bucket', [setups.onBucket, 'a queue is operated on a bucket']],
+  ['login', [setups.behindLogin, 'a login admits an administrator, and its end is shown']],
+  ['nginx', [setups.behindNginx, 'the pages work below a path of nginx, but not by default']],
+  ['tour', [() => tour(browser, values), 'all pages work on three peers with a service']],
+])
+const chosen = (positionals.length > 0 ? positionals : [...checks.keys()]).map((name) => {
+  const check = checks.get(name)
+  if (check !== undefined) return [name, ...check] as const
+  throw new Error(`there is no check ${name}: choose from ${[...checks.keys()].join(', ')}`)
+})
 
-function say(line: string): void {
-  console.log(line)
-}
-
-async function textOf(page: Page, selector: string): Promise<string> {
-  return (await page.locator(selector).first().textContent()) ?? ''
-}
-
-/** Adds members, locks and other znodes. */
-async function fill(peers: readonly Peer[]): Promise<void> {
-  const open = (peer: Peer): Promise<Session> => peer.session({ sessionTimeoutMs: 60_000 })
-  for (let from = 0; from < sessionCount; from += 100) {
-    const sessions = await Promise.all(
-      Array.from({ length: 100 }, (_, at) => open(peers[at % peers.length] as Peer)),
-    )
-    await Promise.all(
-      sessions.map(async (session, at) => {
-        const name = `worker-${from + at}`
-        await new Group(session, '/crowd/members').join({ name })
-        await new Lock(session, `/crowd/locks/item-${from + at}`, { id: name }).acquire()
-      }),
-    )
+await using browser = await startBrowser()
+for (const [name, check, sentence] of chosen) {
+  try {
+    await using visit = new Visit(browser, values.pictures)
+    await check(visit)
+    console.log(`${name}: ${sentence}`)
+  } catch (error) {
+    console.error(`${name} has FAILED:`, error)
+    process.exitCode = 1
   }
-  const session = await open(peers[0] as Peer)
-  await session.create('/data', hostile)
-  for (let from = 0; from < znodeCount - 4 * sessionCount; from += 500) {
-    const txn = session.txn()
-    for (let at = from; at < from + 500; at += 1) txn.create(`/data/${at}`, `value ${at}`)
-    await txn.commit()
-  }
-}
-
-/** Checks that a page fits, has no errors, and asks no other host. */
-async function checkPage(browser: Browser, address: string): Promise<void> {
-  for (const viewport of [phone, desktop]) {
-    const { page, errors } = await openPage(browser, address, { viewport })
-    await page.waitForResponse((response) => response.url().includes('part=main'))
-    const width = await page.evaluate('document.documentElement.scrollWidth')
-    assert.equal(width, viewport.width, `${address} scrolls sideways`)
-    assert.deepEqual(errors, [])
-    await page.close()
-  }
-}
-
-/** Changes a znode in the browser, with the keyboard. */
-async function checkChanges(browser: Browser, address: string, session: Session): Promise<void> {
-  await session.create('/note', 'first\r')
-  const { page, errors } = await openPage(browser, `${address}?znode=%2Fnote`)
-  assert.equal(await page.locator('textarea[aria-label="Value"]').count(), 0, 'a browser drops \\r')
-  await session.set('/note', '\nfirst')
-  await page.reload()
-  const value = page.getByLabel('Value').first()
-  assert.equal(await value.inputValue(), '\nfirst')
-  await value.fill('second, ä€😀')
-  await page.keyboard.press('Tab')
-  await page.keyboard.press('Enter')
-  const read = async (): Promise<string> =>
-    new TextDecoder().decode((await session.get('/note')).data)
-  await until('the browser changes a znode', async () => (await read()) === 'second, ä€😀')
-  await page.locator('output', { hasText: /^$/ }).first().waitFor({ state: 'attached' })
-  await page.getByLabel('Value').first().fill('third')
-  await session.set('/note', 'of somebody else')
-  await page.getByRole('button', { name: 'Save' }).click()
-  await page.getByText('Somebody else has changed this znode').waitFor()
-  assert.equal(await read(), 'of somebody else')
-  // The browser reports the refusal itself.
-  assert.equal(errors.filter((error) => !error.includes('409')).length, 0)
-  await page.close()
-}
-
-/**
- * Prints when the first screen is there. On a busy machine that is mostly waiting, so it also prints the computing time of
- * this process, with all three peers, and of the page.
- */
-async function measure(browser: Browser, address: string, session: Session): Promise<void> {
-  for (let run = 0; run < 5; run += 1) {
-    // A change makes the page read the whole tree again.
-    await session.set('/data', String(run))
-    await sleep(1_100)
-    const page = await browser.newPage({ viewport: desktop })
-    const devtools = await page.context().newCDPSession(page)
-    await devtools.send('Performance.enable', { timeDomain: 'threadTicks' })
-    const before = process.cpuUsage()
-    await page.goto(address)
-    const paint = "performance.getEntriesByName('first-contentful-paint')[0]?.startTime ?? 0"
-    const { user, system } = process.cpuUsage(before)
-    // The policy of the pages forbids what `waitForFunction` does.
-    let paintMs = 0
-    await until(
-      'the page is painted',
-      async () => (paintMs = Number(await page.evaluate(paint))) > 0,
-    )
-    const { metrics } = await devtools.send('Performance.getMetrics')
-    const taskMs = 1_000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? 0)
-    const answerMs = Number(
-      await page.evaluate("performance.getEntriesByType('navigation')[0].responseEnd"),
-    )
-    const computing = `${Math.round((user + system) / 1_000)} ms here, ${Math.round(taskMs)} ms in the page`
-    say(
-      `first screen: ${Math.round(paintMs)} ms, its HTML: ${Math.round(answerMs)} ms, computing: ${computing}`,
-    )
-    await page.close()
-  }
-}
-
-if (process.argv.includes('--measure-queue')) {
-  for (const isScattered of [false, true]) await measureQueue(isScattered, say)
-  process.exit()
-}
-
-await using ensemble = await startEnsemble({ writable: true })
-const { peers, address } = ensemble
-const [first] = peers as [Peer]
-const leader = peers.find((peer) => peer.role === 'leader')
-const apps = await startShop(peers)
-await leader?.handOver()
-const browser = await startBrowser()
-try {
-  const session = await first.session()
-  const { page, errors } = await openPage(browser, address, { viewport: desktop })
-  assert.match(
-    await textOf(page, 'h1'),
-    /3 of 3 voters, peer \d leads since \d\d:\d\d UTC[-+:\d]*, one may fail/,
-  )
-  const held = await new Lock(session, '/shop/locks/new', { id: 'me' }).acquire()
-  await page.getByRole('link', { name: 'new', exact: true }).waitFor()
-  await held.release()
-  await page.getByRole('link', { name: 'new', exact: true }).waitFor({ state: 'detached' })
-  say('a new lock appears without a reload, and disappears')
-  const at = process.argv.indexOf('--screenshot')
-  if (at > 0) {
-    await page.getByText('the price list').waitFor()
-    const jobs = await page.locator('section', { hasText: 'nightly-report' }).boundingBox()
-    const height = Math.ceil((jobs?.y ?? 0) + (jobs?.height ?? 0) + 28)
-    const clip = { x: 0, y: 0, width: desktop.width, height }
-    await page.screenshot({ path: process.argv[at + 1] ?? 'dashboard.png', clip, fullPage: true })
-  }
-  await checkChanges(browser, address, session)
-  say('a value is changed with the keyboard, and never over that of somebody else')
-  await checkJobs(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
-  await checkQueues(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
-  await checkEveryday(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
-  await checkFirstVisit(browser, { peer: first, address }, say)
-  await checkKilledVoter(browser)
-  say('a killed voter is shown as gone')
-  await fill(peers)
-  say(`with ${znodeCount} znodes and ${sessionCount} sessions:`)
-  if (process.argv.includes('--measure')) await measure(browser, address, session)
-  for (const query of [
-    '',
-    '?find=worker-77',
-    '?znode=%2Fdata',
-    '?znode=%2Fdata&page=3',
-    '?znode=%2Fno',
-  ]) {
-    await checkPage(browser, address + query)
-  }
-  say('all pages fit a phone, have no errors, and ask no other host')
-  await Promise.all(apps.slice(1, 3).map((app) => app.close()))
-  await Promise.all(peers.slice(1).map((peer) => peer.close({ timeoutMs: 500 })))
-  await page.getByText('No quorum: peers 2 and 3 do not answer').waitFor()
-  say('without a quorum, the page names the missing voters')
-  assert.deepEqual(errors, [])
-} finally {
-  await browser.close()
-  await Promise.allSettled(apps.map((app) => app.close({ timeoutMs: 500 })))
 }

@@ -16,7 +16,10 @@ function gauge(
   return { name: `conclave.queue.${name}`, kind: 'gauge', unit, description, read }
 }
 
-function jobs(state: QueueJobState | 'sleeping', description: string): Gauge<QueueState> {
+function jobs(
+  state: QueueJobState | 'sleeping' | 'retrying',
+  description: string,
+): Gauge<QueueState> {
   return gauge(`jobs.${state}`, '{job}', description, (queue) => queue[state])
 }
 
@@ -33,6 +36,7 @@ export const queueGauges: AppGauges<QueueState> = {
       'Delayed jobs that are in a waitFor().',
       (one) => one.awaitingSignal,
     ),
+    jobs('retrying', 'Waiting and delayed jobs whose last attempt has thrown or crashed.'),
     jobs('running', 'Jobs that workers have claimed.'),
     jobs('failed', 'Jobs that have no attempt left.'),
     gauge(

@@ -12,6 +12,8 @@ export class PacedReading<T> {
   #freshUntilMs = -Infinity
   /** The result of the last reading, unless that has failed. */
   #last: T | undefined
+  /** The number of the latest reading. */
+  #serial = 0
 
   constructor(clock: Clock, read: () => Promise<T>) {
     this.#clock = clock
@@ -25,29 +27,38 @@ export class PacedReading<T> {
       cancel = this.#clock.after(waitMs, () => resolve(this.#last))
     })
     try {
-      return await Promise.race([this.#fresh(), last])
+      return await Promise.race([this.fresh(), last])
     } finally {
       cancel?.()
     }
   }
 
-  #fresh(): Promise<T> {
+  /** Returns a fresh result, however long that takes. */
+  fresh(): Promise<T> {
     if (this.#reading === undefined || this.#clock.nowMs() >= this.#freshUntilMs)
       this.#reading = this.#timed()
     return this.#reading
   }
 
+  /** Makes the next call read again, even if a reading is in flight. */
+  expire(): void {
+    this.#reading = undefined
+  }
+
   async #timed(): Promise<T> {
-    const beganMs = this.#clock.nowMs()
+    const [beganMs, serial] = [this.#clock.nowMs(), (this.#serial += 1)]
+    const end = (last: T | undefined, keepMs: number): void => {
+      if (serial !== this.#serial) return
+      this.#last = last
+      this.#freshUntilMs = this.#clock.nowMs() + keepMs
+    }
     this.#freshUntilMs = Infinity
     try {
-      this.#last = await this.#read()
-      const nowMs = this.#clock.nowMs()
-      this.#freshUntilMs = nowMs + Math.min(9 * (nowMs - beganMs), maxKeepMs)
-      return this.#last
+      const result = await this.#read()
+      end(result, Math.min(9 * (this.#clock.nowMs() - beganMs), maxKeepMs))
+      return result
     } catch (error) {
-      this.#last = undefined
-      this.#freshUntilMs = -Infinity
+      end(undefined, -Infinity)
       throw error
     }
   }

@@ -193,16 +193,18 @@ describe('the dashboard', () => {
     }
 
     expect(await change({ action: 'create', znode: '/', name: 'a', value: 'x' })).toBe(
-      '200 ?znode=%2Fa',
+      '200 {"next":"?znode=%2Fa"}',
     )
     const hex = { action: 'set', znode: '/a', format: 'hex', value: '00 ff\n10' }
-    expect(await change({ ...hex, version: '0' })).toBe('200 ?znode=%2Fa')
+    expect(await change({ ...hex, version: '0' })).toBe('200 {"next":"?znode=%2Fa"}')
     expect([...(await session.get('/a')).data]).toEqual([0, 255, 16])
     expect(await change({ ...hex, version: '0' })).toMatch(/^409 Somebody else has changed/)
     expect(await change({ ...hex, version: '-1' })).toMatch(/^409 the version is no number/)
     expect(await change({ ...hex, version: '1', value: '0' })).toMatch(/^409 the value is not hex/)
     expect(await change({ action: 'delete', znode: '/a', version: '0' })).toMatch(/^409/)
-    expect(await change({ action: 'delete', znode: '/a', version: '1' })).toBe('200 ?znode=%2F')
+    expect(await change({ action: 'delete', znode: '/a', version: '1' })).toBe(
+      '200 {"next":"?znode=%2F"}',
+    )
     expect(await session.find('/a')).toBeUndefined()
   })
 
@@ -221,7 +223,7 @@ describe('the dashboard', () => {
     const body = new URLSearchParams({ action: 'create', znode: '/', name: 'b', value: 'hello' })
     const created = await fetch(`${address}/admin`, { method: 'POST', headers: own, body })
 
-    expect(await created.text()).toBe('?znode=%2Fb')
+    expect(await created.json()).toEqual({ next: '?znode=%2Fb' })
     expect(await (await fetch(`${address}/admin?znode=/b`)).text()).toContain('hello')
   })
 
@@ -239,9 +241,9 @@ describe('the dashboard', () => {
     expect(await (await fetch(`${address}/admin?part=main`)).text()).toContain('peer 1 leads')
     const form = new URLSearchParams({ action: 'create', znode: '/', name: 'b', value: 'hello' })
     const headers = { ...own, 'conclave-form': String(form) }
-    expect(await (await fetch(`${address}/admin`, { method: 'POST', headers })).text()).toBe(
-      '?znode=%2Fb',
-    )
+    expect(await (await fetch(`${address}/admin`, { method: 'POST', headers })).json()).toEqual({
+      next: '?znode=%2Fb',
+    })
     const session = await app.session()
     await expect.poll(async () => (await overview(session)).partitions).not.toEqual([])
     const found = await overview(session)

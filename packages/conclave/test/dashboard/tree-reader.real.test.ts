@@ -41,7 +41,6 @@ async function slowPeer(clock: OwnClock, takesMs: number) {
   const reader = new TreeReader(
     Object.create(peer, {
       session: { value: () => Promise.resolve(slow) },
-      lastApplied: { get: () => peer.lastApplied },
     }) as Peer,
     clock,
     () => Promise.resolve(),

@@ -3,9 +3,11 @@
  * queue's backlog, so the overview only finds the queues.
  */
 import type { Call, ZnodeSource } from '@conclave/core'
+import type { JobBatch } from '../queue/format/job-batch.ts'
 import { QueueLayout } from '../queue/format/layout.ts'
+import { ErrorGroups } from '../queue/reading/error-groups.ts'
 import { countJobs } from '../queue/reading/inspection.ts'
-import type { QueueCounts } from '../queue/types.ts'
+import type { JobErrorGroup, QueueCounts } from '../queue/types.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { byPath, lastOf, parentOf, placeOf, type Place } from './places.ts'
 
@@ -25,13 +27,24 @@ const conditions = ['unattended', 'full', 'paused', 'failed', 'ok'] as const
 const unattendedMs = 60_000
 const fullShare = 0.95
 
-/** Returns the worst condition that applies. A paused queue needs no worker. */
-export function queueCondition(queue: QueueCounts): QueueCondition {
+/** Returns all conditions that apply, the worst first. A paused queue needs no worker. */
+export function queueConditions(queue: QueueCounts): [QueueCondition, ...QueueCondition[]] {
   const { isPaused, workers, oldestWaitingMs = 0, bytes, maxBytes, failed } = queue
-  if (!isPaused && workers === 0 && oldestWaitingMs >= unattendedMs) return 'unattended'
-  if (bytes >= fullShare * maxBytes) return 'full'
-  if (isPaused) return 'paused'
-  return failed > 0 ? 'failed' : 'ok'
+  const applies = {
+    unattended: !isPaused && workers === 0 && oldestWaitingMs >= unattendedMs,
+    full: bytes >= fullShare * maxBytes,
+    paused: isPaused,
+    failed: failed > 0,
+    ok: false,
+  }
+  const [worst = 'ok', ...others] = conditions.filter((one) => applies[one])
+  return [worst, ...others]
+}
+
+/** Returns the queues sorted, those in trouble first. */
+export function troubledQueuesFirst<Queue extends QueueState>(queues: readonly Queue[]): Queue[] {
+  const rank = (queue: QueueState): number => conditions.indexOf(queueConditions(queue)[0])
+  return queues.toSorted((a, b) => rank(a) - rank(b) || byPath(a, b))
 }
 
 /** Returns true if the znode has the shape of a queue. Others, such as those of kazoo, can be in a folder `queues` too. */
@@ -51,15 +64,38 @@ export async function countQueues(
 ): Promise<QueueState[]> {
   const queues: QueueState[] = []
   for (const path of paths) {
-    try {
-      if (!(await isQueue(source, path, call))) continue
-      queues.push({ ...placeOf(path), ...(await countJobs(source, path, nowMs, call)) })
-    } catch (error) {
-      if (codeOf(error) !== 'NO_NODE') throw error
-    }
+    const queue = await countQueue(source, path, nowMs, call)
+    if (queue !== undefined) queues.push(queue)
   }
-  const rank = (queue: QueueState): number => conditions.indexOf(queueCondition(queue))
-  return queues.sort((a, b) => rank(a) - rank(b) || byPath(a, b))
+  return troubledQueuesFirst(queues)
+}
+
+/** Counts a queue, and groups its errors in the same scan. Returns `undefined` if the path has no queue. */
+export async function surveyQueue(
+  source: ZnodeSource,
+  path: string,
+  nowMs: number,
+  call: Call,
+): Promise<{ queue: QueueState; errors: JobErrorGroup[] } | undefined> {
+  const groups = new ErrorGroups(nowMs)
+  const queue = await countQueue(source, path, nowMs, call, (batch) => groups.add(batch))
+  return queue && { queue, errors: groups.largest() }
+}
+
+async function countQueue(
+  source: ZnodeSource,
+  path: string,
+  nowMs: number,
+  call: Call,
+  onBatch?: (batch: JobBatch) => void,
+): Promise<QueueState | undefined> {
+  try {
+    if (!(await isQueue(source, path, call))) return undefined
+    return { ...placeOf(path), ...(await countJobs(source, path, nowMs, call, onBatch)) }
+  } catch (error) {
+    if (codeOf(error) !== 'NO_NODE') throw error
+    return undefined
+  }
 }
 
 /** Returns the path of the queue that has this znode, if one does. */

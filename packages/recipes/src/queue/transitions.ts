@@ -78,12 +78,12 @@ export function mayBePrefetched(job: Job, rules: RetryRules): boolean {
   return job.deaths === undefined && crashLimitOf(rules) > 1
 }
 
-export function claimed(job: Job, worker: string, rules: RetryRules): Job {
+export function claimed(job: Job, worker: string, rules: RetryRules, startedMs: number): Job {
   const attempt = attemptOf(job) + 1
   const isLast = (job.deaths ?? 0) + 1 >= crashLimitOf(rules) || undefined
   if (job.hook !== undefined)
     return { ...job, hook: 'running', worker, hookAttempts: attempt, isLast }
-  const running: Job = { ...job, state: 'running', worker, attempts: attempt, isLast }
+  const running: Job = { ...job, state: 'running', worker, attempts: attempt, isLast, startedMs }
   return job.step === undefined ? running : { ...running, step: undefined }
 }
 

@@ -213,6 +213,8 @@ export interface ListedJob {
   readonly addedAt: Date
   /** When it is or was due; `undefined` unless it is waiting or delayed. */
   readonly dueAt: Date | undefined
+  /** When a worker claimed it for its last attempt; `undefined` while it is waiting or delayed. */
+  readonly startedAt: Date | undefined
   /** When it ended; `undefined` unless it is failed or done. */
   readonly endedAt: Date | undefined
   /** The error of its last attempt that failed. For a job that is done, why its result could not be stored. */
@@ -237,13 +239,17 @@ export interface StoredJob<Data = unknown, Result = unknown> extends ListedJob {
 export interface JobListOptions extends Call {
   /** Lists only the jobs in this state. Default: all jobs. */
   readonly state?: QueueJobState | undefined
+  /** Lists only the jobs whose last error is in the group with this `id` of `errors()`. Default: all jobs. */
+  readonly error?: string | undefined
+  /** Which jobs come first, by the time at which they were added. Default: `'oldest'`. */
+  readonly order?: 'oldest' | 'newest' | undefined
   /** `next` of the previous page. Default: the first page. */
   readonly after?: string | undefined
   /** The maximum number of jobs, from 1 to 1,000. Default: 100. */
   readonly limit?: number | undefined
 }
 
-/** A page of jobs, about in the order in which they were added. */
+/** A page of jobs. Those of different processes are ordered by the clocks of these processes. */
 export interface JobPage {
   /** The jobs. */
   readonly jobs: readonly ListedJob[]
@@ -255,6 +261,31 @@ export interface JobPage {
 export interface ClearOptions extends Call {
   /** The state of the jobs to remove. */
   readonly state: QueueJobState
+  /**
+   * Removes only the jobs that are at least this old, in ms, up to ten years. The age of a failed or done job counts from
+   * `endedAt`, and that of any other from `addedAt`. Default: 0.
+   */
+  readonly olderThanMs?: number | undefined
+  /** Removes only the jobs whose last error is in the group with this `id` of `errors()`. Default: all jobs. */
+  readonly error?: string | undefined
+}
+
+/** Options of `retryAll` of a queue. */
+export interface RetryAllOptions extends Call {
+  /** Retries only the jobs whose error is in the group with this `id` of `errors()`. Default: all failed jobs. */
+  readonly error?: string | undefined
+}
+
+/** The jobs whose last errors are alike: equal but for their stack traces, and for the numbers and ids in their messages. */
+export interface JobErrorGroup {
+  /** Selects these jobs, as the option `error` of `list`, `retryAll` and `clear`. It is the same in every process. */
+  readonly id: string
+  /** The error of the job that was added last. */
+  readonly error: RecordedError
+  /** The number of jobs that have no attempt left. */
+  readonly failed: number
+  /** The number of jobs that wait for another attempt. */
+  readonly retrying: number
 }
 
 /** Options of `delete` of a queue. */
@@ -273,6 +304,8 @@ export interface QueueCounts {
   readonly sleeping: number
   /** Those of the delayed jobs that are in a `waitFor`. */
   readonly awaitingSignal: number
+  /** Those of the waiting and delayed jobs whose last attempt has thrown or crashed. */
+  readonly retrying: number
   /** The jobs that workers have claimed. */
   readonly running: number
   /** The jobs that have no attempt left. */
@@ -303,12 +336,16 @@ export interface QueueControl<Data = unknown, Result = unknown> {
   list(options?: JobListOptions): Promise<JobPage>
   /** Counts the jobs. It reads the state of each, and none of their data. */
   counts(call?: Call): Promise<QueueCounts>
+  /** Groups the jobs that have failed or wait for a retry by their errors. Returns the 100 largest groups, the largest first. */
+  errors(call?: Call): Promise<JobErrorGroup[]>
   /**
    * Gives a failed job all its attempts again, behind the other jobs of its key, or makes a delayed job due now. Saved steps
    * stay, and a sleep ends. Returns false if there is no such job, if it is in another state or only waits for a signal, or if
    * a job that is waiting, delayed, running or kept has taken its id.
    */
   retry(id: string, call?: Call): Promise<boolean>
+  /** Retries the jobs that are failed now, each once and the oldest first, in several writes. Returns their number. */
+  retryAll(options?: RetryAllOptions): Promise<number>
   /**
    * Sends a job the value for its `waitFor` of this name, which may come later. The first signal of a name counts, so the call
    * is safe to repeat. Returns false if there is no such job, or it is done, or that wait has timed out.
@@ -316,7 +353,7 @@ export interface QueueControl<Data = unknown, Result = unknown> {
   signal(id: string, name: string, value?: unknown, call?: Call): Promise<boolean>
   /** Deletes a job in any state. If it is running, its signal aborts. Returns false if there is no such job. */
   remove(id: string, call?: Call): Promise<boolean>
-  /** Removes all jobs in a state, in several writes. Returns their number. */
+  /** Removes the jobs in a state, in several writes. Returns their number. */
   clear(options: ClearOptions): Promise<number>
   /** Stops all workers from claiming jobs, until `resume`. Running jobs continue, and `add` still works. */
   pause(call?: Call): Promise<void>

@@ -9,6 +9,8 @@ import { createInFormat1, layout } from './helpers.ts'
 /** Encodes to 200 bytes. */
 const dataOf = (serial: number): string => String(serial).padEnd(198)
 const batchOfJobs = Array.from({ length: 32 }, (_, serial) => ({ data: dataOf(serial) }))
+/** A stack trace would count against the sizes. */
+const noStack = 'no'
 
 async function dataZnodesOf(app: App): Promise<string[]> {
   const session = await app.session()
@@ -20,7 +22,7 @@ async function dataZnodesOf(app: App): Promise<string[]> {
 test('a queue that is full of failed jobs refuses new ones, and drops none', async () => {
   await using group = await ensemble({ peers: 1 })
   const queue = (await memberOf(group)).app.queue('q', { maxBytes: 6 * 850 })
-  queue.work(({ fatal }) => Promise.reject(fatal(new Error('no'))))
+  queue.work(({ fatal }) => Promise.reject(fatal(noStack)))
   for (const id of 'abcdef') {
     await queue.add(dataOf(0), { id })
     await group.advance(100)
@@ -43,7 +45,7 @@ test('failed jobs keep their own data, and not that of the jobs that were added 
   queue.work(async ({ id, data, update, fatal }) => {
     if (isMended) return void retried.push(data)
     if (id === updated) await update('updated')
-    if ([first, updated, last].includes(id)) throw fatal(new Error('no'))
+    if ([first, updated, last].includes(id)) throw fatal(noStack)
   })
   await group.advance(1_000)
   expect((await queue.counts()).bytes).toBeLessThan(3 * 850)
@@ -68,7 +70,7 @@ test.each([
   const [{ id }] = (await queue.addAll(
     batchOfJobs.map((job, at) => (at === 0 ? job : { ...job, ...options })),
   )) as [AddedJob]
-  queue.work((job) => (job.id === id ? job.fatal(new Error('no')) : undefined))
+  queue.work((job) => (job.id === id ? job.fatal(noStack) : undefined))
   await group.advance(1_000)
   expect((await queue.counts()).bytes).toBeGreaterThan(32 * 200)
   await act(queue)
@@ -85,7 +87,7 @@ test('a compaction that is refused holds up no job, and is repeated', async () =
   await queue.pause()
   queue.work(async ({ data, fatal }) => {
     await group.clock.sleep(10)
-    if (Number(data) < 4) throw fatal(new Error('no'))
+    if (Number(data) < 4) throw fatal(noStack)
   })
   await group.advance(1_000)
   await session.setQuota(layout.root, { hard: { count: 1_000_000 } })
@@ -110,7 +112,7 @@ test('a compaction that is refused fails no call of its transaction', async () =
   const [queue, session] = [app.queue<string>('q'), await app.session()]
   await queue.pause()
   await queue.addAll(batchOfJobs)
-  queue.work(({ data, fatal }) => (Number(data) < 6 ? fatal(new Error('no')) : undefined))
+  queue.work(({ data, fatal }) => (Number(data) < 6 ? fatal(noStack) : undefined))
   await group.advance(1_000)
   await session.setQuota(layout.root, { hard: { count: 1_000_000 } })
   const { count } = (await session.getQuota(layout.root))!.used
@@ -135,7 +137,7 @@ test('a retry finds data that has moved since it read the batch', async () => {
   const { app } = await memberOf(group)
   const [queue, session] = [app.queue<string>('q'), await app.session()]
   const { id } = (await queue.addAll(batchOfJobs))[0]!
-  queue.work((job) => (job.id === id ? job.fatal(new Error('no')) : group.clock.sleep(1_000)))
+  queue.work((job) => (job.id === id ? job.fatal(noStack) : group.clock.sleep(1_000)))
   await group.advance(500)
   const find = session.find.bind(session)
   let wasDelayed = false

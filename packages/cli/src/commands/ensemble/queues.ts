@@ -1,6 +1,7 @@
-/** `conclave queues`: counts and lists the jobs of work queues, retries and removes them, and pauses or deletes a queue. */
+/** `conclave queues`: counts and lists the jobs of work queues, groups their errors, retries and removes them, and pauses or deletes a queue. */
 import type { ListedJob, Overview, QueueControl, QueueState } from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
+import { wholeNumber } from '../../frame/arguments.ts'
 import { wallMs } from '../../frame/clock.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
@@ -24,14 +25,31 @@ const queueFlags = {
     value: 'STATE',
     about: `with list or clear: only the jobs that are ${states.join(', ')}`,
   },
+  error: {
+    value: 'ID',
+    about: 'with list, retry-all or clear: only the jobs of this line of queues errors',
+  },
+  newest: { about: 'with list: the newest jobs first' },
+  'older-than-ms': {
+    value: 'N',
+    about: 'with clear: only the jobs that ended, or else were added, at least N ms ago',
+  },
   'drop-jobs': { about: 'with delete: deletes the jobs of the queue too' },
 } as const
+const verbsOfFlags: Readonly<Record<keyof typeof queueFlags, readonly string[]>> = {
+  state: ['list', 'clear'],
+  error: ['list', 'retry-all', 'clear'],
+  newest: ['list'],
+  'older-than-ms': ['clear'],
+  'drop-jobs': ['delete'],
+}
 
 type QueuesInvocation = Invocation<typeof queueFlags>
 type Run = (invocation: QueuesInvocation, path: string) => Promise<number | undefined>
 
 const verbs = new Map<string, readonly [form: string, run: Run]>([
   ['list', ['list QUEUE', listJobs]],
+  ['errors', ['errors QUEUE', listErrors]],
   ['get', ['get QUEUE ID', get]],
   ['retry', ['retry QUEUE ID', changeJob('retry', 'retried', 'failed or delayed job')]],
   ['retry-all', ['retry-all QUEUE', retryAll]],
@@ -43,15 +61,15 @@ const verbs = new Map<string, readonly [form: string, run: Run]>([
 ])
 const queueKind = { what: 'queue', command: 'queues', listOf: (found: Overview) => found.queues }
 const jobsPerPage = 1_000
-const retriesAtOnce = 100
 
 export const queues = defineCommand({
   name: 'queues',
   about: 'Lists work queues or their jobs, retries or removes jobs, or pauses or deletes a queue',
-  form: '[list|get|retry|retry-all|remove|clear|pause|resume|delete] [QUEUE] [ID]',
+  form: '[list|errors|get|retry|retry-all|remove|clear|pause|resume|delete] [QUEUE] [ID]',
   flags: queueFlags,
   details: `Without a verb, it counts the jobs of the queues below a path, those in trouble first. QUEUE is the path of a queue, or
 its name if no other queue has it. list shows jobs with their steps and errors; only get shows a job's data.
+errors counts the jobs that have failed or wait for a retry by their errors, the most frequent first.
 retry gives a failed job all its attempts again, or makes a delayed or sleeping one due. remove also aborts a job that is running.
 retry-all retries every failed job, and clear removes every job in the state that --state names.
 delete refuses a queue that has a worker, and without --drop-jobs one that has jobs.
@@ -59,6 +77,7 @@ The exit code of get, retry and remove is 1 if there is no such job.`,
   examples: [
     'queues',
     'queues list mails --state failed',
+    'queues errors mails',
     'queues get mails order-7',
     'queues retry mails order-7',
     'queues clear mails --state failed',
@@ -76,12 +95,11 @@ The exit code of get, retry and remove is 1 if there is no such job.`,
         `write queues /PATH, or queues ${known.join('|')} QUEUE${suggestion(first, known)}`,
       )
     }
-    if (flags.state !== undefined && first !== 'list' && first !== 'clear')
-      throw new UsageError(
-        '--state goes only with queues list and clear; retry-all retries all failed jobs',
-      )
-    if (flags['drop-jobs'] && first !== 'delete')
-      throw new UsageError('--drop-jobs goes only with queues delete')
+    for (const [flag, allowed] of Object.entries(verbsOfFlags)) {
+      const value = flags[flag as keyof typeof queueFlags]
+      if (value !== undefined && value !== false && !allowed.includes(first))
+        throw new UsageError(`--${flag} goes only with queues ${allowed.join(', ')}`)
+    }
     if (values.length > 0 && values.length !== form.split(' ').length)
       throw new UsageError(`write queues ${form}`)
     if (run === undefined) return listQueues(invocation, pathFrom(first))
@@ -91,20 +109,24 @@ The exit code of get, retry and remove is 1 if there is no such job.`,
 
 async function listQueues(invocation: QueuesInvocation, path: string): Promise<undefined> {
   const { ensemble, limits, screen, isJson } = invocation
-  const { countQueues, queueCondition } = await import('conclave/internal')
+  const { countQueues, queueConditions } = await import('conclave/internal')
   const found = await readOverview(invocation, path)
   const reader = await ensemble.reader()
   const paths = found.queues.map((one) => one.path)
   const counted = await whileResponsive(reader, limits, (signal) =>
     countQueues(reader, paths, wallMs(), { signal }),
   )
-  const all = counted.map((queue) => ({ ...queue, condition: queueCondition(queue) }))
+  const all = counted.map((queue) => {
+    const conditions = queueConditions(queue)
+    return { ...queue, condition: conditions[0], conditions }
+  })
   const heading = [
     'QUEUE',
     'CONDITION',
     'WAITING',
     'OLDEST',
     'DELAYED',
+    'RETRYING',
     'RUNNING',
     'FAILED',
     'WORKERS',
@@ -115,11 +137,12 @@ async function listQueues(invocation: QueuesInvocation, path: string): Promise<u
   else await screen.write(tableOf(all.map(rowOfQueue), heading))
 }
 
-function rowOfQueue(queue: QueueState & { readonly condition: string }): readonly string[] {
-  const { path, condition, waiting, oldestWaitingMs, delayed, running, failed, workers } = queue
+function rowOfQueue(queue: QueueState & { readonly conditions: string[] }): readonly string[] {
+  const { path, conditions, waiting, oldestWaitingMs, delayed, retrying, running, failed } = queue
   const oldest = oldestWaitingMs === undefined ? '-' : `${(oldestWaitingMs / 1_000).toFixed(0)} s`
   const used = `${((100 * queue.bytes) / queue.maxBytes).toFixed(0)} %`
-  return [path, condition, waiting, oldest, delayed, running, failed, workers, used].map(String)
+  const counts = [waiting, oldest, delayed, retrying, running, failed, queue.workers]
+  return [path, conditions.join(), ...counts, used].map(String)
 }
 
 function stateOf({ flags }: QueuesInvocation): (typeof states)[number] | undefined {
@@ -131,21 +154,52 @@ function stateOf({ flags }: QueuesInvocation): (typeof states)[number] | undefin
 }
 
 async function listJobs(invocation: QueuesInvocation, path: string): Promise<undefined> {
-  const { limits, screen, isJson } = invocation
-  const state = stateOf(invocation)
+  const { limits, flags, screen, isJson } = invocation
+  const [state, error] = [stateOf(invocation), flags.error]
+  const order = flags.newest ? 'newest' : 'oldest'
   const queue = await controlOf(invocation, path, 'read')
   let after: string | undefined
   do {
-    const { jobs, next } = await queue.list({ ...limits, state, after, limit: jobsPerPage })
+    const { jobs, next } = await queue.list({
+      ...limits,
+      state,
+      error,
+      order,
+      after,
+      limit: jobsPerPage,
+    })
     const heading =
       after === undefined
-        ? ['ID', 'STATE', 'ATTEMPTS', 'ADDED', 'DUE', 'KEY', 'GROUP', 'STEP', 'ERROR']
+        ? [
+            'ID',
+            'STATE',
+            'ATTEMPTS',
+            'ADDED',
+            'DUE',
+            'STARTED',
+            'ENDED',
+            'KEY',
+            'GROUP',
+            'STEP',
+            'ERROR',
+          ]
         : undefined
     if (isJson) await screen.write(jobs.map(lineOfJob).join(''))
     else if (jobs.length > 0) await screen.write(tableOf(jobs.map(rowOfJob), heading))
     else if (after === undefined) screen.note(state === undefined ? 'no jobs' : `no ${state} jobs`)
     after = next
   } while (after !== undefined)
+}
+
+async function listErrors(invocation: QueuesInvocation, path: string): Promise<undefined> {
+  const { limits, screen, isJson } = invocation
+  const groups = await (await controlOf(invocation, path, 'read')).errors(limits)
+  const rows = groups.map(({ id, failed, retrying, error }) =>
+    [id, failed, retrying, errorText(error)].map(String),
+  )
+  if (isJson) await screen.write(groups.map(jsonLine).join(''))
+  else if (groups.length === 0) screen.note('no job has failed or waits for a retry')
+  else await screen.write(tableOf(rows, ['ID', 'FAILED', 'RETRYING', 'ERROR']))
 }
 
 function lineOfJob(job: ListedJob): string {
@@ -158,16 +212,18 @@ function rowOfJob({
   attempts,
   addedAt,
   dueAt,
+  startedAt,
+  endedAt,
   key,
   group,
   step,
   error,
   onFailed,
 }: ListedJob): readonly string[] {
-  const [added, due] = [timeText(addedAt.getTime()), timeText(dueAt?.getTime())]
+  const times = [addedAt, dueAt, startedAt, endedAt].map((time) => timeText(time?.getTime()))
   const shown = onFailed === undefined ? state : `${state}, onFailed ${onFailed}`
   const at = step === undefined ? '-' : `${step.type} ${step.name}`
-  return [id, shown, String(attempts), added, due, key ?? '-', group ?? '-', at, errorText(error)]
+  return [id, shown, String(attempts), ...times, key ?? '-', group ?? '-', at, errorText(error)]
 }
 
 async function get(invocation: QueuesInvocation, path: string): Promise<number | undefined> {
@@ -213,34 +269,22 @@ function refusalOfRetry(job: ListedJob | undefined): string | undefined {
 }
 
 async function retryAll(invocation: QueuesInvocation, path: string): Promise<undefined> {
-  const { limits } = invocation
+  const { ensemble, limits, flags } = invocation
   const queue = await controlOf(invocation, path, 'write')
-  // A job that fails again would appear on a later page, so all ids are read first.
-  const ids: string[] = []
-  let after: string | undefined
-  do {
-    const { jobs, next } = await queue.list({
-      ...limits,
-      state: 'failed',
-      after,
-      limit: jobsPerPage,
-    })
-    ids.push(...jobs.map(({ id }) => id))
-    after = next
-  } while (after !== undefined)
-  let count = 0
-  for (let at = 0; at < ids.length; at += retriesAtOnce) {
-    const some = ids.slice(at, at + retriesAtOnce).map((id) => queue.retry(id, limits))
-    count += (await Promise.all(some)).filter(Boolean).length
-  }
+  const count = await whileResponsive(await ensemble.session(), limits, (signal) =>
+    queue.retryAll({ signal, error: flags.error }),
+  )
   await writeCount(invocation, path, 'retried', count)
 }
 
 async function clear(invocation: QueuesInvocation, path: string): Promise<undefined> {
   const state = stateOf(invocation)
   if (state === undefined) throw new UsageError('write queues clear QUEUE --state STATE')
+  const { limits, flags } = invocation
+  const olderThanMs = wholeNumber(flags['older-than-ms'], '--older-than-ms')
   const queue = await controlOf(invocation, path, 'write')
-  await writeCount(invocation, path, 'removed', await queue.clear({ ...invocation.limits, state }))
+  const options = { ...limits, state, error: flags.error, olderThanMs }
+  await writeCount(invocation, path, 'removed', await queue.clear(options))
 }
 
 async function writeCount(

@@ -1,17 +1,28 @@
 /** Handles the dashboard's form submissions, which change a znode, or control a job or a queue. Each opens its own session. */
 import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { JobControl, openQueue, PlanControl, type QueueControl } from '@conclave/recipes'
+import { JobControl, PlanControl } from '@conclave/recipes'
 import { readJob } from './job-page.ts'
-import { jobHref, queueHref, schedulesHref, znodeHref } from './links.ts'
+import { znodeHref } from './links.ts'
+import type { Field, Outcome } from './outcome.ts'
+import type { QueuePages } from './queue-pages.ts'
 import type { TreeReader } from './tree-reader.ts'
 import { bytesOf } from './znode-value.ts'
 
 const timeoutMs = 10_000
+const messages = {
+  runNow: 'A run is requested.',
+  pause: 'The job is paused.',
+  resume: 'The job is resumed.',
+}
 
-/** Performs the change and returns the address of the page to show next. Rejects if it is refused. */
-export async function change(tree: TreeReader, form: URLSearchParams): Promise<string> {
-  const field = (name: string): string => {
+/** Performs the change. Rejects if it is refused. */
+export async function change(
+  tree: TreeReader,
+  queues: QueuePages,
+  form: URLSearchParams,
+): Promise<Outcome> {
+  const field: Field = (name) => {
     const value = form.get(name)
     if (value !== null) return value
     throw new CoordinationError(
@@ -19,6 +30,27 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
       `the form has no field ${name}: load the page again`,
     )
   }
+  const action = field('action')
+  switch (action) {
+    case 'pauseQueue':
+    case 'resumeQueue':
+      return queues.setPaused(field('znode'), action === 'pauseQueue')
+    case 'retryJob':
+    case 'removeJob':
+      return queues.changeJob(action === 'retryJob' ? 'retry' : 'remove', field)
+    case 'retryAll':
+      return queues.retryAll(field('znode'), form.get('error') ?? undefined)
+    default:
+      return changeZnode(tree, form, field)
+  }
+}
+
+/** Changes a znode, or controls the scheduled job at one. */
+async function changeZnode(
+  tree: TreeReader,
+  form: URLSearchParams,
+  field: Field,
+): Promise<Outcome> {
   const path = field('znode')
   const call = { timeoutMs }
   const value = (): Uint8Array =>
@@ -37,20 +69,15 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
     case 'resume':
       if (form.has('key')) {
         await new PlanControl(session, path, field('key'))[action](call)
-        return schedulesHref(path, { key: field('key') })
+        return { message: messages[action] }
       }
       // Check that this is a scheduled job, because the record of a `once` call looks the same.
       await readJob(session, path)
       await new JobControl(session, path)[action](call)
-      return jobHref(path)
-    case 'pauseQueue':
-    case 'resumeQueue':
-    case 'retryJob':
-    case 'removeJob':
-      return await changeQueue(await openQueue(session, path, call), action, field)
+      return { message: messages[action] }
     case 'set':
       await session.set(path, value(), { ...call, version: version() })
-      return znodeHref(path)
+      return { next: znodeHref(path) }
     case 'create': {
       const name = field('name')
       if (name.includes('/')) {
@@ -60,43 +87,17 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
         )
       }
       const created = await session.create(childPath(path, name), value(), call)
-      return znodeHref(created.path)
+      return { next: znodeHref(created.path) }
     }
     case 'delete':
       await session.delete(path, { ...call, version: version() })
-      return znodeHref(path.slice(0, path.lastIndexOf('/')) || '/')
+      return { next: znodeHref(path.slice(0, path.lastIndexOf('/')) || '/') }
     default:
       throw new CoordinationError(
         'BAD_ARGUMENT',
         'the form has no known action: load the page again',
       )
   }
-}
-
-async function changeQueue(
-  queue: QueueControl,
-  action: 'pauseQueue' | 'resumeQueue' | 'retryJob' | 'removeJob',
-  field: (name: string) => string,
-): Promise<string> {
-  const call = { timeoutMs }
-  if (action === 'pauseQueue' || action === 'resumeQueue') {
-    await (action === 'pauseQueue' ? queue.pause(call) : queue.resume(call))
-    return queueHref(field('znode'))
-  }
-  const [id, state] = [JSON.parse(field('id')) as string, field('state')]
-  // The page can be seconds old. Meanwhile the job may have started, or a new one may have taken its id.
-  const isAsShown = async (): Promise<boolean> => (await queue.get(id, call))?.state === state
-  const isDone =
-    (await isAsShown()) &&
-    (await (action === 'retryJob' ? queue.retry(id, call) : queue.remove(id, call)))
-  if (isDone) return queueHref(field('znode'), { state })
-  const refusal =
-    state === 'failed'
-      ? 'A newer job has the id of this one. Retry it once that job is gone.'
-      : 'This job waits for a signal by now.'
-  const problem =
-    action === 'retryJob' && (await isAsShown()) ? refusal : `This job is no longer ${state}.`
-  throw new CoordinationError('BAD_ARGUMENT', problem)
 }
 
 /** Returns the error message to show in the form. */

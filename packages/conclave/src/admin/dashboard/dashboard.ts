@@ -32,12 +32,15 @@ import {
 import { findKeys } from './found-keys.ts'
 import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
 import { jobPage, type JobQuery } from './job-page.ts'
+import { lockPage } from './lock-page.ts'
 import { mapPage } from './map-page.ts'
 import { html, type Markup } from './markup.ts'
-import { eventSection, overviewPage, type OverviewFacts } from './overview-page.ts'
+import { ageNotice, eventSection, overviewPage, type OverviewFacts } from './overview-page.ts'
 import { schedulePage, schedulesPage } from './schedules-page.ts'
-import { QueuePages } from './queue-page.ts'
+import { lastCountsPage } from './queue-page.ts'
+import { QueuePages } from './queue-pages.ts'
 import { RecentEvents } from './recent-events.ts'
+import { sampleEveryMs } from './throughput.ts'
 import { TreeReader, type CountedOverview, type Proofs } from './tree-reader.ts'
 import { capitalized } from './words.ts'
 import { missingZnode, znodePage } from './znode-page.ts'
@@ -130,8 +133,17 @@ const untilStorageIsBack = 'until the shared storage is back'
 /** What the overview shows of the tree. */
 type Lists = Pick<OverviewFacts, 'overview' | 'readMs' | 'problem' | 'keys'>
 
+function problemNotice(error: unknown): Markup {
+  return html`<p class="notice bad">${capitalized(messageOf(error))}.</p>`
+}
+
 function plain(status: number, body: string): Answer {
   return { status, type: 'text/plain', body }
+}
+
+/** Returns the time whose state a reading shows. The tree stands still in an outage, although a lock may be lost and a job may end. */
+function stateMsOf(readMs: number, status: Status): number {
+  return Math.min(readMs, currentOutageOf(status)?.sinceMs ?? Infinity)
 }
 
 class Pages {
@@ -143,6 +155,7 @@ class Pages {
   readonly #queues: QueuePages
   #hosts: ReadonlyMap<string, number> = new Map()
   #isClosed = false
+  #isSampling = false
 
   constructor(peer: Peer | SharedPeer, isWritable: boolean, proofs: Proofs, clock: Clock) {
     this.#peer = peer
@@ -155,7 +168,7 @@ class Pages {
       proofs,
     )
     this.#events = new RecentEvents(peer, clock)
-    this.#queues = new QueuePages(clock, () => this.#tree.session())
+    this.#queues = new QueuePages(clock, this.#tree)
     // Read an overview now, which starts watching the app members. That fails if the peer closes before it is ready.
     peer
       .ready()
@@ -164,9 +177,21 @@ class Pages {
         () => undefined,
       )
       .catch(() => undefined)
+    // A timer of the clock would keep the process alive, which a peer of the test kit does not.
+    // oxlint-disable-next-line no-restricted-globals
+    const sampling = setInterval(() => void this.#sampleQueues(), sampleEveryMs).unref()
     void peer.closed.then(() => {
       this.#isClosed = true
+      clearInterval(sampling)
     })
+  }
+
+  /** Lets the chart of a queue cover the time before somebody opens it. Never rejects: the next sample covers a missed one. */
+  async #sampleQueues(): Promise<void> {
+    if (this.#isSampling) return
+    this.#isSampling = true
+    await this.#tree.sampleQueues().catch(() => undefined)
+    this.#isSampling = false
   }
 
   /** Handles one request. Never rejects. */
@@ -222,33 +247,53 @@ class Pages {
     const status = await this.#status()
     // A closed peer has no current data about peers or locks, so show only past events.
     if (this.#isClosed) return eventSection(this.#events.with(status))
-    if (path === null && !['job', 'plans', 'queue'].some((page) => query.has(page)))
+    // A reading that waits for the shared storage must not be kept as if it were expensive.
+    if (waitsForStorage(status)) this.#queues.expire()
+    if (path === null && !['job', 'plans', 'queue', 'lock'].some((page) => query.has(page)))
       return this.#overview(status, query, isPart)
+    // An outage shows the last overview, so that stays current while any page is open.
+    if (status.ready && isPart && !waitsForStorage(status))
+      this.#tree.overview().catch(() => undefined)
+    const [queue, lock] = [query.get('queue'), query.get('lock')]
+    if (path === null && queue !== null) return this.#queue(queue, query).catch(problemNotice)
+    if (path === null && lock !== null) return this.#lock(status, lock, query)
     const reading = path === null ? this.#jobs(query) : this.#znode(path, query)
     if (!waitsForStorage(status)) return reading
     const unread = html`<p class="empty">This page cannot be read ${untilStorageIsBack}.</p>`
     return (await Promise.race([reading, this.#after(outageWaitMs)])) ?? unread
   }
 
-  /** Renders the page of a job or a queue, or one of stored schedules. */
+  /** Renders the page of a job, or one of stored schedules. */
   async #jobs(query: URLSearchParams): Promise<Markup> {
     const [job, schedules, key] = [query.get('job'), query.get('plans') ?? '', query.get('key')]
-    const queue = query.get('queue')
     try {
-      if (queue !== null) return await this.#queue(queue, query)
       if (job !== null) return await jobPage(await this.#tree.session(), this.#jobQuery(job, query))
       if (key !== null) {
         return await schedulePage(await this.#tree.session(), key, this.#jobQuery(schedules, query))
       }
       return await this.#schedules(schedules, query)
     } catch (error) {
-      return html`<p class="notice bad">${capitalized(messageOf(error))}.</p>`
+      return problemNotice(error)
     }
   }
 
   async #queue(path: string, query: URLSearchParams): Promise<Markup> {
-    if ((await this.#status()).ready) return this.#queues.render(this.#jobQuery(path, query))
-    return html`<p class="empty">The jobs of a queue are listed only while there is a leader.</p>`
+    const status = await this.#status()
+    const isWaiting = waitsForStorage(status)
+    if (status.ready && !isWaiting) return this.#queues.render(this.#jobQuery(path, query))
+    await Promise.race([this.#tree.refreshInOutage(), this.#after(outageWaitMs)])
+    const [queue, nowMs] = [this.#tree.queues.last(path), this.#clock.wallMs()]
+    const reason = isWaiting ? untilStorageIsBack : 'until there is a leader'
+    return lastCountsPage(queue, reason, { readMs: stateMsOf(queue?.readMs ?? 0, status), nowMs })
+  }
+
+  async #lock(status: Status, path: string, query: URLSearchParams): Promise<Markup> {
+    const { overview, readMs, problem } = await (waitsForStorage(status)
+      ? this.#lastLists(status)
+      : this.#lists(status, '', true))
+    if (overview === undefined) return problemNotice(`the locks cannot be read: ${problem ?? ''}`)
+    const [lock, nowMs] = [overview.locks.find((one) => one.path === path), this.#clock.wallMs()]
+    return html`${ageNotice({ status, readMs, nowMs })} ${lockPage(path, lock, query, nowMs)}`
   }
 
   #jobQuery(path: string, query: URLSearchParams): JobQuery {
@@ -287,7 +332,7 @@ class Pages {
     const last = waits ? undefined : this.#tree.lastIfSlow(firstScreenMs)
     let overview: CountedOverview | undefined
     let problem: string | undefined
-    let keys: Markup[] = []
+    let keys: Markup[] | undefined
     try {
       this.#assertReadable(status)
       overview = last?.overview ?? (await this.#newOverview(waits))
@@ -303,9 +348,7 @@ class Pages {
     await Promise.race([this.#tree.refreshInOutage(), this.#after(outageWaitMs)])
     const { last } = this.#tree
     const problem = last === undefined ? 'reads wait for the shared storage too' : undefined
-    // The tree stands still in an outage, although a lock may be lost and a job may end.
-    const readMs = last && Math.min(last.wallMs, currentOutageOf(status)?.sinceMs ?? Infinity)
-    return { overview: last?.overview, readMs, problem }
+    return { overview: last?.overview, readMs: last && stateMsOf(last.wallMs, status), problem }
   }
 
   #newOverview(waits: boolean): Promise<CountedOverview | undefined> {
@@ -356,9 +399,8 @@ class Pages {
       const form = small === undefined ? await pageRequest.form() : new URLSearchParams(small)
       if (currentOutageOf(await this.#status()) !== undefined)
         return plain(503, `Nothing can be changed ${untilStorageIsBack}.`)
-      const next = await change(this.#tree, form)
-      this.#queues.forget()
-      return plain(200, next)
+      const outcome = await change(this.#tree, this.#queues, form)
+      return { status: 200, type: 'application/json', body: JSON.stringify(outcome) }
     } catch (error) {
       return plain(409, changeProblem(error))
     }

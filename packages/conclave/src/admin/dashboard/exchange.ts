@@ -14,7 +14,7 @@ export interface PageRequest {
 /** A fully buffered response. */
 export interface Answer {
   readonly status: number
-  readonly type: 'text/html' | 'text/plain'
+  readonly type: 'text/html' | 'text/plain' | 'application/json'
   readonly body: string
   readonly headers?: Readonly<Record<string, string>>
 }

@@ -1,7 +1,8 @@
-/** The part of the dashboard's search that the overview cannot answer: the keys of stored schedules and of maps. */
+/** The part of the dashboard's search that the overview cannot answer: the ids of jobs, and the keys of stored schedules and of maps. */
 import type { Session } from '@conclave/core'
 import { findPlanKeys, readMapEntry, type Overview } from '@conclave/recipes'
-import { znodeHref } from './links.ts'
+import { jobsMeantBy } from './job-lists.ts'
+import { jobListHref, znodeHref } from './links.ts'
 import { html, named, type Markup } from './markup.ts'
 import { scheduleLink } from './schedules-page.ts'
 import { keysMeantBy, searchedIn } from './search-text.ts'
@@ -13,7 +14,7 @@ const maxKeys = 25
 /** Returns a line for each hit. A key of a map can be a token, so only the whole of it matches. */
 export async function findKeys(
   session: Session,
-  { schedules, stores }: Overview,
+  { schedules, stores, queues }: Overview,
   text: string,
   nowMs: number,
 ): Promise<Markup[]> {
@@ -34,5 +35,12 @@ export async function findKeys(
       return expiresMs > nowMs ? [html`${link} <small>${group} · map ${named(name)}</small>`] : []
     }),
   )
-  return (await Promise.all([...ofSchedules, ...ofMaps])).flat()
+  const ofQueues = queues.map(async ({ path, name, group }) =>
+    (await jobsMeantBy(session, path, text, nowMs)).map(
+      ({ id, state }) =>
+        html`<a href="${jobListHref(path, { id })}">${named(id)}</a>
+          <small>${group} · ${state} job of queue ${named(name)}</small>`,
+    ),
+  )
+  return (await Promise.all([...ofQueues, ...ofSchedules, ...ofMaps])).flat()
 }

@@ -92,9 +92,19 @@ export function wholePage(main: Markup): string {
         ${trusted(`<style>${pageStyle}</style>`)}
       </head>
       <body>
-        <p id="lost" role="status" hidden></p>
-        <p id="failed" role="alert" hidden></p>
-        ${main} ${trusted(`<script>${pageScript}</script>`)}
+        ${main}
+        <div class="toasts">
+          <p id="said" role="status" hidden></p>
+          <p id="failed" role="alert" hidden></p>
+          <p id="lost" role="status" hidden></p>
+        </div>
+        <dialog aria-labelledby="question">
+          <p id="question"></p>
+          <form method="dialog" class="buttons">
+            <button class="quiet" autofocus>Cancel</button> <button id="yes" value="yes"></button>
+          </form>
+        </dialog>
+        ${trusted(`<script>${pageScript}</script>`)}
       </body>
     </html> `.text
 }

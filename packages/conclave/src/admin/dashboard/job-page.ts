@@ -1,11 +1,13 @@
 /** The dashboard page of one job: its state, a timeline of its attempts with their errors, and control buttons. */
 import { CoordinationError, type Session } from '@conclave/core'
 import { JobControl, overview, type JobRecord, type JobState } from '@conclave/recipes'
+import { actionButton } from './action-button.ts'
+import { foldedError } from './folded-error.ts'
 import { znodeLink } from './links.ts'
-import { cell, hidden, html, moment, named, type Content, type Markup } from './markup.ts'
+import { cell, html, moment, named, type Content, type Markup } from './markup.ts'
 import { nextTime, resultBadge, tones } from './overview-rows.ts'
 import { paged } from './paging.ts'
-import { duration, errorText } from './words.ts'
+import { duration } from './words.ts'
 
 /** What to show of a job. */
 export interface JobQuery {
@@ -79,19 +81,6 @@ export function buttons(
   </div>`
 }
 
-/** Returns a button that sends an action of changes.ts with these fields. */
-export function actionButton(
-  words: string,
-  action: string,
-  fields: Readonly<Record<string, string>>,
-): Markup {
-  // The page's script replaces a used form only when `data-own` changes, so that has all that the form sends.
-  const own = new URLSearchParams({ action, ...fields }).toString()
-  return html`<form class="change" data-own="${own}">
-    ${hidden({ action, ...fields })} <button>${words}</button> <output></output>
-  </form>`
-}
-
 function tookMs(
   { state, startedAt, endedAt, skipped }: JobRecord,
   nowMs: number,
@@ -158,7 +147,7 @@ function attemptRow(record: JobRecord, nowMs: number): Markup {
     </td>
     <td data-label="Result">
       <span class="badge ${tones[state]}">${record.skipped ? 'skipped' : state}</span>
-      ${error && html`<small class="bad">${errorText(error)}</small>`}
+      ${error && foldedError(error, startedAt.toISOString())}
     </td>
     ${cell('Took', ms !== undefined && duration(ms))} ${cell('Where', by)}
   </tr>`

@@ -30,6 +30,16 @@ export function queueHref(path: string, more: Readonly<Record<string, string>> =
   return `?${new URLSearchParams({ queue: path, ...more }).toString()}`
 }
 
+/** Returns the address of a list of jobs on a queue's page. */
+export function jobListHref(path: string, more: Readonly<Record<string, string>>): string {
+  return `${queueHref(path, more)}#queue-jobs`
+}
+
+/** Returns a link to a lock's page. */
+export function lockLink(path: string, name: string): Markup {
+  return html`<a href="?${new URLSearchParams({ lock: path }).toString()}">${named(name)}</a>`
+}
+
 /** Returns the last name of a path as the application has given it: `invoice/7`, not `invoice%2F7`. */
 export function shownName(path: string): string {
   const segment = path.slice(path.lastIndexOf('/') + 1)

@@ -2,7 +2,6 @@
 import {
   decodeName,
   jobCondition,
-  queueCondition,
   troubledFirst,
   type Member,
   type Overview,
@@ -18,7 +17,7 @@ import { jobRows, lockRows } from './overview-rows.ts'
 import { paged } from './paging.ts'
 import { peerCards, type Processes } from './peer-cards.ts'
 import { cell, exact, html, moment, named, visible, type Content, type Markup } from './markup.ts'
-import { conditionBadge, queueRows } from './queue-rows.ts'
+import { queueRows, troublesOf } from './queue-rows.ts'
 import type { CountedOverview } from './tree-reader.ts'
 import { schedulesRows } from './schedules-page.ts'
 import type { RecentEvent } from './recent-events.ts'
@@ -35,8 +34,8 @@ export interface OverviewFacts {
   /** Set if `overview` is a cached result, because a new one is slow or waits for the shared storage: when it was read, in ms since 1970. */
   readonly readMs: number | undefined
   readonly problem: string | undefined
-  /** The keys of stored schedules and maps that match the filter. */
-  readonly keys?: readonly Markup[]
+  /** The ids of jobs, and the keys of stored schedules and maps, that match the filter; `undefined` if they could not be searched. */
+  readonly keys?: readonly Markup[] | undefined
   /** The peer that each session uses, by the session's id. */
   readonly hosts?: ReadonlyMap<string, number>
   readonly events: readonly RecentEvent[]
@@ -120,10 +119,12 @@ function jobsNotice({ jobs, schedules }: Overview, nowMs: number): Content {
 function queuesNotice({ queues, queueProblem }: CountedOverview): Content {
   if (queueProblem !== undefined)
     return html`<p class="notice bad">The queues cannot be read: ${queueProblem}</p>`
-  const troubled = queues.filter((one) => !['ok', 'paused'].includes(queueCondition(one)))
-  const links = troubled.map(
-    (one) => html`<a href="${queueHref(one.path)}">${named(one.name)}</a> ${conditionBadge(one)}`,
-  )
+  const troubled = queues.filter((queue) => troublesOf(queue).some(([tone]) => tone === 'bad'))
+  const links = troubled.map((queue) => {
+    const troubles = troublesOf(queue).map(([, words]) => words)
+    return html`<a href="${queueHref(queue.path)}">${named(queue.name)}</a>
+      (${troubles.join(', ')})`
+  })
   return attentionNotice('queue', links)
 }
 
@@ -137,7 +138,12 @@ function attentionNotice(noun: string, links: readonly Markup[]): Content {
   </p>`
 }
 
-function ageNotice({ status, readMs, nowMs }: OverviewFacts): Content {
+/** Says how old the lists are, while they cannot be read again. */
+export function ageNotice({
+  status,
+  readMs,
+  nowMs,
+}: Pick<OverviewFacts, 'status' | 'readMs' | 'nowMs'>): Content {
   if (readMs === undefined || !waitsForStorage(status)) return undefined
   return html`<p class="notice warning" id="age">
     The lists below are ${duration(nowMs - readMs)} old. They show the state at
@@ -165,7 +171,7 @@ function changeSection({ changes }: Status): Content {
 
 function treeSections(
   overview: CountedOverview,
-  { status, query, keys = [], readMs, hosts, ...facts }: OverviewFacts,
+  { status, query, keys, readMs, hosts, ...facts }: OverviewFacts,
 ): Markup {
   // A job is not overdue because the overview is old.
   const nowMs = readMs ?? facts.nowMs
@@ -200,7 +206,9 @@ function treeSections(
     [title, key, none]: readonly [string, string, string],
     items: readonly T[],
     table: (shown: readonly T[]) => Content,
-  ): Markup => {
+  ): Content => {
+    // Beside a hit, "nothing matches" would read as if the search had failed.
+    if (items.length === 0 && filter !== '' && keys?.length !== 0) return undefined
     const { shown, links } = paged(items, maxRows, query, key)
     const nothing = isPartial(overview) ? 'None in the znodes that could be read.' : none
     const empty = html`<p class="empty">
@@ -221,14 +229,17 @@ function treeSections(
   `
 }
 
-function keySection(keys: readonly Markup[]): Markup {
-  const none = html`<p class="empty">
-    No stored schedule has such a key. A key of a map is found only as a whole.
-  </p>`
-  const list = html`<ul class="card">
-    ${keys.map((key) => html`<li>${key}</li>`)}
-  </ul>`
-  return section('Keys', undefined, keys.length === 0 ? none : list)
+function keySection(keys: readonly Markup[] | undefined): Markup {
+  const none =
+    keys === undefined
+      ? 'Stored schedules, maps and the jobs of queues cannot be searched now.'
+      : 'No stored schedule has such a key. The id of a job and the key of a map are found only as a whole.'
+  const body = keys?.length
+    ? html`<ul class="card">
+        ${keys.map((key) => html`<li>${key}</li>`)}
+      </ul>`
+    : html`<p class="empty">${none}</p>`
+  return section('Keys and ids', undefined, body, 'keys')
 }
 
 function isPartial({ isComplete, unreadable }: Overview): boolean {
@@ -267,7 +278,7 @@ function searchForm(
       name="find"
       value="${exact(filter)}"
       aria-label="Search by name"
-      placeholder="Search locks, jobs, keys, members"
+      placeholder="Search names, keys and ids of jobs"
     />
     <span class="dim">
       ${size}${age}${readMs !== undefined && html`<span data-soon>, read at ${moment(readMs, 'seconds')}</span>`}

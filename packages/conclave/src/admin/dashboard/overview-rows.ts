@@ -1,6 +1,6 @@
 /** Renders the tables of locks and jobs on the dashboard's start page. */
 import { jobCondition, type JobCondition, type JobState, type LockState } from '@conclave/recipes'
-import { jobHref, znodeLink } from './links.ts'
+import { jobHref, lockLink, znodeLink } from './links.ts'
 import { cell, html, moment, named, type Content, type Markup } from './markup.ts'
 import { duration, errorText } from './words.ts'
 
@@ -48,13 +48,18 @@ export function lockRows(locks: readonly LockState[], nowMs: number): Markup {
   </table>`
 }
 
+/** Returns `lock`, `semaphore for 2` or `leader, of Curator`. */
+export function kindOf({ kind, size, layout }: LockState): string {
+  return `${kinds[kind]}${size === undefined ? '' : ` for ${size}`}${layouts[layout]}`
+}
+
 function lockRow(lock: LockState, nowMs: number): Markup {
-  const { name, group, path, kind, layout, size, owners, waiters } = lock
+  const { name, group, path, owners, waiters } = lock
   const [first] = owners
-  const what = `${kinds[kind]}${size === undefined ? '' : ` for ${size}`}${layouts[layout]}`
+  const what = kindOf(lock)
   const [next] = waiters
   return html`<tr>
-    <td>${znodeLink(path, name)} <small>${group !== undefined && `${group} · `}${what}</small></td>
+    <td>${lockLink(path, name)} <small>${group !== undefined && `${group} · `}${what}</small></td>
     <td data-label="Held by">
       <strong>${names(owners, path, 'owners')}</strong>${published(lock)}
     </td>
@@ -84,7 +89,7 @@ function names(users: readonly { readonly name: string }[], path: string, role: 
   const [first, rest] = [all.slice(0, maxNames.shown), all.slice(maxNames.shown)]
   if (rest.length === 0) return first.join(', ')
   const unfolded =
-    rest.length > maxNames.folded ? znodeLink(path, 'See the whole queue') : rest.join(', ')
+    rest.length > maxNames.folded ? lockLink(path, 'See all waiters') : rest.join(', ')
   return html`${first.join(', ')}
     <details data-fold="${role} ${encodeURIComponent(path)}">
       <summary>and ${rest.length} more</summary>

@@ -2,14 +2,22 @@
  * The dashboard's browser script, as a string. It refetches the page every two seconds and patches only the
  * differences, so nothing flickers and the focus is kept. The pages are also readable without it.
  *
+ * No click may hit another button than the one that was meant. So a list of the class `steady` keeps its rows and its place
+ * while the user points at it, and the second click of a double click is ignored.
+ *
  * It polls, because an open event stream would keep the application's server from closing.
  */
 export const pageScript = String.raw`'use strict'
 const pollMs = 2000
+const doubleClickMs = 600
+const saidMs = 10000
+const said = document.getElementById('said')
+const dialog = document.querySelector('dialog')
 const lost = document.getElementById('lost')
 const failed = document.getElementById('failed')
 let main = document.querySelector('main')
 let lostAt
+let pollCount = 0
 
 const two = (number) => String(number).padStart(2, '0')
 
@@ -45,6 +53,26 @@ const touched = new WeakSet()
 const touch = ({ target }) => touched.add(target.closest('[data-own]') ?? target)
 document.addEventListener('input', touch)
 
+// The second click of a double click would land on whatever has taken the place of the first one's target.
+let deafTimer
+const ignoreClicks = () => {
+  clearTimeout(deafTimer)
+  document.body.classList.add('deaf')
+  deafTimer = setTimeout(() => document.body.classList.remove('deaf'), doubleClickMs)
+}
+
+// The steady list that the mouse is in.
+let pointed = null
+const point = ({ type, target, pointerType }) => {
+  if (dialog.open || document.body.classList.contains('deaf')) return
+  pointed = type === 'pointerleave' || pointerType === 'touch' ? null : target.closest('.steady')
+}
+for (const type of ['pointerover', 'pointermove', 'pointerleave']) document.documentElement.addEventListener(type, point)
+
+// During a refresh: the list that stays as it is, and the elements that must survive, each with its twin in the new page.
+let held = null
+let anchors = []
+
 // Patches the old element to match the new one.
 const update = (old, next) => {
   for (const { name } of [...old.attributes]) {
@@ -53,14 +81,16 @@ const update = (old, next) => {
   for (const { name, value } of next.attributes) {
     if (old.getAttribute(name) !== value) old.setAttribute(name, value)
   }
-  const [before, after] = [[...old.childNodes], [...next.childNodes]]
-  // A notice that comes or goes must not shift the form that has the focus, so the nodes around that are patched apart.
-  const form = document.activeElement?.closest('[data-own]') ?? null
-  const twin = form && [...next.querySelectorAll('[data-own]')].find((one) => one.dataset.own === form.dataset.own)
-  const [from, to] = [before.findIndex((one) => one.contains(form)), after.findIndex((one) => one.contains(twin ?? null))]
-  if (from < 0 || to < 0) return patch(old, before, after, null)
-  patch(old, before.slice(0, from), after.slice(0, to), before[from])
-  patch(old, before.slice(from), after.slice(to), null)
+  let [before, after] = [[...old.childNodes], [...next.childNodes]]
+  // A notice that comes or goes must not shift an anchor, so the nodes between the anchors are patched apart.
+  for (const [kept, twin] of anchors) {
+    const [from, to] = [before.findIndex((one) => one.contains(kept)), after.findIndex((one) => one.contains(twin))]
+    if (from < 0 || to < 0) continue
+    patch(old, before.slice(0, from), after.slice(0, to), before[from])
+    before = before.slice(from)
+    after = after.slice(to)
+  }
+  patch(old, before, after, null)
 }
 
 // Patches some children of an element. Further ones go before the node that is given as their end.
@@ -69,7 +99,7 @@ const patch = (parent, before, after, end) => {
     const [from, to] = [before[at], after[at]]
     if (to === undefined) from.remove()
     else if (from === undefined) parent.insertBefore(to, end)
-    else if (from.isEqualNode(to)) continue
+    else if (from === held || from.isEqualNode(to)) continue
     else if (from.nodeType !== 1 || from.nodeName !== to.nodeName) from.replaceWith(to)
     else if (from.dataset.own !== to.dataset.own) from.replaceWith(to)
     else if (!touched.has(from)) update(from, to)
@@ -92,7 +122,29 @@ const clearErrors = () => {
   for (const output of main.querySelectorAll('output')) output.textContent = ''
 }
 
+const refresh = (next) => {
+  const twinOf = (kept) => [...next.querySelectorAll('[data-own]')].find((one) => one.dataset.own === kept.dataset.own)
+  const list = pointed?.isConnected ? pointed : main.querySelector('.steady:has(:focus-visible)')
+  held = list && twinOf(list) ? list : null
+  const form = document.activeElement?.closest('[data-own]')
+  const kept = [...main.querySelectorAll('[data-own]')].filter((one) => one === held || one === form)
+  anchors = kept.map((one) => [one, twinOf(one) ?? null])
+  const top = held?.getBoundingClientRect().top
+  keepingFolds(() => update(main, next))
+  if (held === null) return
+  held.dataset.held = 'This list stands still while you are in it'
+  // What is above the list may have grown or shrunk. The next refresh removes this style.
+  main.style.transform = 'translateY(' + (top - held.getBoundingClientRect().top) + 'px)'
+}
+
+// A page that has chosen a list by itself must not choose another at its next refresh.
+const keepAddress = () => {
+  const search = main.querySelector('[data-address]')?.dataset.address
+  if (search && search !== location.search) history.replaceState(null, '', new URL(search + location.hash, location.href))
+}
+
 const poll = async () => {
+  const serial = (pollCount += 1)
   try {
     const address = new URL(location.href)
     address.searchParams.set('part', 'main')
@@ -101,9 +153,11 @@ const poll = async () => {
     const text = await response.text()
     const next = new DOMParser().parseFromString(text, 'text/html').querySelector('main[data-title]')
     if (next === null) throw new Error('this is another page now, perhaps a login')
+    if (serial !== pollCount) return
     showTimes(next)
     if (main.hasAttribute('data-outage') && !next.hasAttribute('data-outage')) clearErrors()
-    keepingFolds(() => update(main, next))
+    refresh(next)
+    keepAddress()
     showTitle()
     lostAt = undefined
     lost.hidden = true
@@ -120,48 +174,79 @@ const repeat = () =>
     repeat()
   }, pollMs)
 
+const isConfirmed = (question, button) =>
+  new Promise((resolve) => {
+    const yes = document.getElementById('yes')
+    document.getElementById('question').textContent = question
+    yes.textContent = button.textContent
+    yes.className = button.classList.contains('danger') ? 'danger' : ''
+    dialog.returnValue = ''
+    dialog.onclose = () => resolve(dialog.returnValue === 'yes')
+    dialog.showModal()
+  })
+
+// Returns the outcome of a change.
+const send = async (fields) => {
+  // CSRF protection: other sites cannot send this header without a CORS preflight.
+  const headers = { 'conclave-dashboard': 'change' }
+  // Fastify refuses a form as the body unless it has a parser for that, so a small one goes into a header.
+  const isSmall = String(fields).length <= 4000
+  if (isSmall) headers['conclave-form'] = String(fields)
+  const body = isSmall ? undefined : fields
+  const response = await fetch(location.href, { method: 'POST', headers, body, signal: AbortSignal.timeout(25000) })
+  const [text, type] = [await response.text(), response.headers.get('content-type') ?? '']
+  // A proxy answers with a page of its own, or with nothing.
+  if (!response.ok) throw new Error((type.startsWith('text/plain') && text) || 'The answer was ' + response.status + '.')
+  const outcome = type.startsWith('application/json') ? JSON.parse(text) : {}
+  if (response.redirected || !(outcome.next ?? outcome.message)) throw new Error('Another page has answered, perhaps a login.')
+  return outcome
+}
+
+let saidTimer
+const say = ({ message, link }) => {
+  said.textContent = message + ' '
+  if (link) said.append(Object.assign(document.createElement('a'), { href: link.href, textContent: link.words }))
+  said.hidden = false
+  clearTimeout(saidTimer)
+  saidTimer = setTimeout(() => (said.hidden = true), saidMs)
+}
+
 document.addEventListener('visibilitychange', () => document.hidden || poll())
+failed.addEventListener('click', () => (failed.hidden = true))
 document.addEventListener('submit', async (event) => {
   const form = event.target
+  if (form.matches('.change, dialog form')) ignoreClicks()
   if (!form.matches('.change')) return
   event.preventDefault()
+  const [output, button, row] = [form.querySelector('output'), form.querySelector('button'), form.closest('tr')]
+  const fields = new URLSearchParams(new FormData(form))
+  if (form.dataset.question && !(await isConfirmed(form.dataset.question, button))) return
   touch(event)
-  const output = form.querySelector('output')
-  const button = form.querySelector('button')
   button.disabled = true
-  output.textContent = 'Working…'
-  failed.hidden = true
+  if (output) output.textContent = 'Working…'
+  failed.hidden = said.hidden = true
   try {
-    // CSRF protection: other sites cannot send this header without a CORS preflight.
-    const headers = { 'conclave-dashboard': 'change' }
-    let body = new URLSearchParams(new FormData(form))
-    // Fastify refuses a form as the body unless it has a parser for that, so a small one goes into a header.
-    if (String(body).length <= 4000) {
-      headers['conclave-form'] = String(body)
-      body = undefined
-    }
-    const response = await fetch(location.href, { method: 'POST', headers, body, signal: AbortSignal.timeout(25000) })
-    const text = await response.text()
-    // A proxy answers with a page of its own, or with nothing.
-    const isOwn = response.headers.get('content-type')?.startsWith('text/plain') && text !== ''
-    if (!isOwn) throw new Error(response.ok ? 'Another page has answered, perhaps a login.' : 'The answer was ' + response.status + '.')
-    if (!response.ok) throw new Error(text)
-    const address = new URL(location.href)
-    address.search = text
-    // With a fragment, the browser would not load the same page again.
-    address.hash = ''
-    location.replace(address)
+    const outcome = await send(fields)
+    // Without the fragment, so that the browser loads even the same page again.
+    if (outcome.next) return location.replace(new URL(outcome.next, location.href))
+    say(outcome)
+    // A steady list keeps the row. The refresh that ends that also enables the buttons again.
+    if (form.isConnected) row?.classList.add('gone')
+    if (form.isConnected) for (const one of row?.querySelectorAll('button') ?? []) one.disabled = true
+    touched.delete(form)
+    await poll()
   } catch (error) {
-    output.textContent = error.message
     button.disabled = false
-    if (form.isConnected) return
-    // A refresh may have removed the form, for example because the job cannot be read either.
+    // A refresh may have removed the form, for example because the znode cannot be read either.
+    if (output?.isConnected) return (output.textContent = error.message)
+    touched.delete(form)
     failed.textContent = button.textContent + ' has failed: ' + error.message
     failed.hidden = false
   }
 })
 
 showTimes(document)
+keepAddress()
 showTitle()
 // Paint before the first poll, which competes for the CPU if the peer runs on this machine.
 if (main.querySelector('[data-soon]') === null) repeat()

@@ -41,9 +41,17 @@ small.bad, small.warning, dt.bad { color: var(--tone); }
 .dot { display: inline-block; flex: none; width: .55rem; height: .55rem; border-radius: 50%; background: var(--tone, var(--dim)); }
 .badge { padding: .1rem .5rem; border-radius: 1rem; background: var(--soft, var(--back)); color: var(--tone, var(--dim)); font-size: .8rem; white-space: nowrap; }
 .notice { margin: 0 0 1.25rem; padding: .6rem .9rem; border-radius: 8px; background: var(--soft); color: var(--tone); overflow-wrap: anywhere; }
-#lost, #failed { position: sticky; top: 0; z-index: 1; margin: 0; padding: .5rem 1.5rem; background: var(--bad); color: var(--card); }
+.toasts { position: fixed; inset: auto 1rem 1rem; z-index: 1; display: grid; gap: .5rem; justify-items: center; pointer-events: none; }
+.toasts p { max-width: 44rem; padding: .6rem 1.1rem; border-radius: 8px; background: var(--bad); color: var(--card); box-shadow: 0 4px 16px #0004; }
+#said { background: var(--text); }
+#said a { color: inherit; font-weight: 600; text-decoration: underline; }
+#said a, #failed { pointer-events: auto; cursor: pointer; }
+.deaf, .deaf #said a { pointer-events: none; }
+dialog { width: 28rem; padding: 1.25rem; border: 1px solid var(--line); border-radius: 10px; background: var(--card); color: inherit; box-shadow: 0 8px 32px #0004; }
+dialog::backdrop { background: #0006; }
+dialog .buttons { justify-content: flex-end; margin-top: 1.1rem; }
 .peers { display: grid; grid-template-columns: repeat(auto-fit, minmax(15rem, 1fr)); gap: .75rem; margin-top: 0; }
-.card, .timeline, table, .partitions, .events, .empty { background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
+.card, .timeline, .activity, table, .partitions, .events, .empty { background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
 .card { padding: .75rem 1rem; font-size: .875rem; }
 .card h3 { margin-bottom: .15rem; }
 .card h3 em { font-style: normal; font-weight: 400; }
@@ -55,7 +63,6 @@ small.bad, small.warning, dt.bad { color: var(--tone); }
 .timeline rect { fill: var(--tone); }
 .attempts th:nth-child(2) { width: 40%; }
 .attempts th:nth-child(4):last-child { width: 18%; }
-.attempts small.bad { white-space: pre-wrap; }
 .facts small { display: inline; }
 table { width: 100%; table-layout: fixed; border-spacing: 0; font-size: .9rem; }
 caption { padding: 0 0 .35rem; color: var(--dim); font-size: .85rem; text-align: left; }
@@ -96,6 +103,9 @@ code { color: var(--dim); font: 13px/1.6 ui-monospace, monospace; }
 .pages { display: flex; flex-wrap: wrap; gap: 1rem; margin-top: .75rem; }
 button { background: var(--link); border-color: transparent; color: var(--card); font-weight: 600; cursor: pointer; }
 button.danger { background: var(--bad); }
+button.quiet { border-color: var(--line); background: var(--card); color: var(--link); }
+button.quiet.danger { border-color: transparent; background: none; color: var(--bad); font-weight: 400; }
+button.quiet:hover:enabled { border-color: currentColor; }
 button:disabled { opacity: .6; }
 output { color: var(--bad); }
 details { margin-top: .9rem; }
@@ -104,6 +114,50 @@ summary { color: var(--link); cursor: pointer; }
 details form { display: grid; gap: .75rem; max-width: 36rem; margin-top: .75rem; }
 label { display: grid; gap: .25rem; color: var(--dim); font-size: .875rem; }
 label > * { color: var(--text); }
+.heading { display: flex; flex-wrap: wrap; gap: .4rem 1rem; align-items: center; justify-content: space-between; margin-bottom: .6rem; }
+.heading h2 { flex: 1; min-width: 8rem; margin: 0; }
+.heading p, .heading button { font-size: .875rem; }
+.heading + .facts { margin-top: 0; }
+.badges:empty { display: none; }
+.activity { display: grid; grid-template-columns: 1fr 1fr; gap: .75rem 2rem; align-items: end; margin-top: 1rem; padding: .9rem 1rem; }
+.activity dl { display: grid; grid-template-columns: repeat(3, 1fr); gap: 1rem; }
+.activity dt, .activity figcaption { color: var(--dim); font-size: .8rem; }
+.activity dd { font-size: 1.5rem; font-weight: 600; line-height: 1.35; font-variant-numeric: tabular-nums; }
+.activity small { font-weight: 400; }
+.activity figure { margin: 0; }
+.activity svg { display: block; width: 100%; height: 3rem; }
+.activity rect { fill: var(--tone, var(--line)); }
+.activity figcaption { display: flex; justify-content: space-between; margin-top: .15rem; }
+.tabs { display: flex; flex-wrap: wrap; gap: .4rem; margin-bottom: .5rem; font-size: .9rem; }
+.tabs > * { padding: .35rem .8rem; border: 1px solid var(--line); border-radius: 2rem; background: var(--card); white-space: nowrap; }
+.tabs [aria-current] { border-color: var(--link); background: var(--soft-busy); font-weight: 600; }
+.tabs + form { margin-bottom: .5rem; font-size: .9rem; }
+.steady { position: relative; }
+.steady[data-held]::before { content: attr(data-held); position: absolute; top: -.65rem; left: 50%; translate: -50%; padding: 0 .6rem; border: 1px solid var(--line); border-radius: 1rem; background: var(--card); color: var(--dim); font-size: .75rem; white-space: nowrap; }
+.gone { opacity: .45; }
+.gone strong { text-decoration: line-through; }
+.steady table th:nth-child(n) { width: auto; }
+.steady .with-errors th:nth-child(1) { width: 19%; }
+.steady .with-errors th:nth-child(2) { width: 21%; }
+.steady table th.figure { width: 6.5rem; }
+.steady table th.actions:nth-child(n) { width: 13rem; }
+td.actions { padding-block: .4rem; white-space: nowrap; }
+td.actions form { display: inline-block; }
+td.actions button { padding: .2rem .6rem; font-size: .85rem; }
+.times { display: grid; grid-template-columns: auto 1fr; gap: 0 .5rem; font-size: .8rem; line-height: 1.6; }
+.times dt { color: var(--dim); white-space: nowrap; }
+.error, .error summary { color: var(--bad); font-size: .85rem; }
+.error summary { display: flex; gap: .4rem; }
+.error summary::before { content: '▸'; flex: none; color: var(--link); }
+.error[open] summary::before { content: '▾'; }
+.error:not([open]) span { display: -webkit-box; overflow: hidden; -webkit-box-orient: vertical; -webkit-line-clamp: 3; }
+.error[open] span { white-space: pre-wrap; }
+.error pre { margin-top: .4rem; padding: .5rem .7rem; background: var(--back); color: var(--text); font-size: 12px; }
+@media (max-width: 860px) {
+  .activity { grid-template-columns: 1fr; }
+  .steady table th.actions:nth-child(n) { width: 8rem; }
+  td.actions { white-space: normal; }
+}
 @media (max-width: 640px) {
   main { padding: .75rem 1rem 2rem; }
   h1 { margin: 1rem 0; font-size: 1.2rem; gap: .6rem; }
@@ -121,6 +175,15 @@ label > * { color: var(--text); }
   tr + tr { border-top: 1px solid var(--line); }
   td:not(:first-child) small { padding-left: 5.9rem; }
   caption { padding: .6rem 1rem 0; }
+  td:not([data-label])::before { content: none; }
+  td .error { flex-basis: 100%; min-width: 0; }
+  td.actions { justify-content: space-between; }
+  td.actions button { padding: .4rem .8rem; }
+  .activity dl { gap: .5rem; }
+  .activity dd { font-size: 1.2rem; }
+  .tabs { gap: .3rem; font-size: .8rem; }
+  .tabs > * { padding: .35rem .55rem; }
+  .tabs + form, .tabs + form input { width: 100%; }
   .events li { grid-template-columns: 1fr; gap: 0; }
 }
 `

@@ -1,22 +1,32 @@
 /** Renders the dashboard's table of queues, and the state of one. */
-import { queueCondition, type QueueCondition, type QueueState } from '@conclave/recipes'
+import { queueConditions, type QueueCondition, type QueueState } from '@conclave/recipes'
 import { queueHref } from './links.ts'
 import { cell, html, named, type Content, type Markup } from './markup.ts'
+import { paceOf } from './queue-activity.ts'
+import type { SurveyedQueue } from './queue-surveys.ts'
 import { counted, duration, number, size } from './words.ts'
 
-const badges: Readonly<Record<QueueCondition, readonly [tone: string, words: string] | undefined>> =
-  {
-    unattended: ['bad', 'no worker'],
-    full: ['bad', 'full'],
-    failed: ['bad', 'failed jobs'],
-    paused: ['warning', 'paused'],
-    ok: undefined,
-  }
+type Badge = readonly [tone: string, words: string]
 
-/** Returns what is wrong with a queue, if anything is. */
-export function conditionBadge(queue: QueueState): Content {
-  const [tone, words] = badges[queueCondition(queue)] ?? []
-  return words !== undefined && html`<span class="badge ${tone}">${words}</span>`
+const badges: Readonly<Record<QueueCondition, Badge | undefined>> = {
+  unattended: ['bad', 'no worker'],
+  full: ['bad', 'full'],
+  failed: ['bad', 'failed jobs'],
+  paused: ['warning', 'paused'],
+  ok: undefined,
+}
+
+/** Returns everything that is wrong with a queue. */
+export function troublesOf(queue: QueueState): Badge[] {
+  const all = queueConditions(queue).map((one) => badges[one])
+  if (queue.retrying > 0) all.push(['warning', `${number(queue.retrying)} retrying`])
+  return all.filter((one) => one !== undefined)
+}
+
+export function conditionBadges(queue: QueueState): Content {
+  return troublesOf(queue).map(
+    ([tone, words]) => html`<span class="badge ${tone}">${words}</span> `,
+  )
 }
 
 /** Returns `2 workers · 1.5 MiB of 64.0 MiB`. */
@@ -25,7 +35,7 @@ export function capacity({ workers, bytes, maxBytes }: QueueState): string {
 }
 
 /** Returns the table. */
-export function queueRows(queues: readonly QueueState[]): Markup {
+export function queueRows(queues: readonly SurveyedQueue[]): Markup {
   return html`<table>
     <thead>
       <tr>
@@ -42,17 +52,17 @@ export function queueRows(queues: readonly QueueState[]): Markup {
   </table>`
 }
 
-function queueRow(queue: QueueState): Markup {
+function queueRow(queue: SurveyedQueue): Markup {
   const { path, name, group, waiting, delayed, running, failed, oldestWaitingMs } = queue
   const age =
     oldestWaitingMs !== undefined &&
     html` <small>the oldest for ${duration(oldestWaitingMs)}</small>`
   return html`<tr>
     <td>
-      <a href="${queueHref(path)}">${named(name)}</a> ${conditionBadge(queue)}
+      <a href="${queueHref(path)}">${named(name)}</a> ${conditionBadges(queue)}
       <small>${group} · ${capacity(queue)}</small>
     </td>
-    ${cell('Waiting', [number(waiting), age])} ${cell('Delayed', number(delayed))}
+    ${cell('Waiting', [number(waiting), age, paceOf(queue)])} ${cell('Delayed', number(delayed))}
     ${cell('Running', number(running))} ${cell('Failed', number(failed))}
   </tr>`
 }

@@ -1,30 +1,25 @@
 /**
  * Reads the tree for the dashboard. All viewers share one read-only session, which works even without a quorum, and one
- * cached overview, which is reread only after a change. A peer from `share()` offers neither read-only sessions nor its
- * last zxid, so it gets a normal session, and its overview expires by age.
+ * cached overview. That expires by age, because time changes a queue without a write. A peer from `share()` offers no
+ * read-only sessions, so it gets a normal one.
  */
 import type { Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import {
-  countQueues,
-  Group,
-  overview,
-  type MemberChange,
-  type Overview,
-  type QueueState,
-} from '@conclave/recipes'
+import { findQueues, Group, overview, type MemberChange, type Overview } from '@conclave/recipes'
 import type { Clock } from '@conclave/runtime'
 import type { Peer } from '../../peer/api/peer.ts'
 import type { SharedPeer } from '../../peer/api/shared-peer.ts'
 import { isShared } from '../../peer/host.ts'
 import type { ConnectOptions } from '../../session/remote/connect-options.ts'
+import { QueueSurveys, type SurveyedQueue } from './queue-surveys.ts'
 
 const freshMs = 1_000
 const timeoutMs = 5_000
-const countTimeoutMs = 30_000
 const refreshDelayMs = 500
 /** The number of groups whose members are followed. */
 const maxFollowed = 20
+/** The number of queues whose throughput is sampled while nobody looks. */
+const maxSampled = 100
 
 /** Receives the changes of a group. Resolves or rejects when they end. */
 export type FollowGroup = (path: string, changes: AsyncIterable<MemberChange>) => Promise<void>
@@ -34,7 +29,7 @@ export type Proofs = NonNullable<ConnectOptions['auth']>
 
 /** An overview with the counts of its queues, those in trouble first. */
 export interface CountedOverview extends Overview {
-  readonly queues: readonly QueueState[]
+  readonly queues: readonly SurveyedQueue[]
   /** Why they could not be counted. That must not hide the locks and jobs. */
   readonly queueProblem?: string
 }
@@ -46,6 +41,7 @@ export interface LastOverview {
 }
 
 export class TreeReader {
+  readonly queues: QueueSurveys
   readonly #peer: Peer | SharedPeer
   readonly #clock: Clock
   #session: Promise<Session> | undefined
@@ -57,8 +53,6 @@ export class TreeReader {
   /** When the last reading ended, and how long it took. */
   #readEndedMs = -Infinity
   #tookMs = 0
-  /** The peer's last applied zxid when that read began. */
-  #readZxid = -1
   readonly #followed = new Set<string>()
   readonly #follow: FollowGroup
   readonly #proofs: Proofs
@@ -69,6 +63,7 @@ export class TreeReader {
     this.#follow = follow
     this.#peer = peer
     this.#clock = clock
+    this.queues = new QueueSurveys(clock, () => this.session())
   }
 
   /** Returns the shared session. Do not close it. */
@@ -116,7 +111,6 @@ export class TreeReader {
     this.#isReading = true
     this.#isDelayed = false
     const beganMs = this.#clock.nowMs()
-    if (!isShared(this.#peer)) this.#readZxid = this.#peer.lastApplied
     const reading = this.#read().finally(() => {
       this.#isReading = false
       this.#readEndedMs = this.#clock.nowMs()
@@ -153,10 +147,19 @@ export class TreeReader {
     await reading.catch(() => undefined)
   }
 
+  /** Samples the throughput of the queues of the last overview, and of those that its groups have created since. */
+  async sampleQueues(): Promise<void> {
+    const { queues = [], groups = [] } = this.#last?.overview ?? {}
+    const paths = new Set(queues.map(({ path }) => path))
+    for (const group of groups.slice(0, maxFollowed))
+      for (const { path } of await findQueues(await this.session(), group.path, { timeoutMs }))
+        paths.add(path)
+    for (const path of paths.values().take(maxSampled)) await this.queues.sample(path)
+  }
+
   #isFresh(): boolean {
     const ageMs = this.#clock.nowMs() - this.#readEndedMs
-    const isUnchanged = !isShared(this.#peer) && this.#peer.lastApplied === this.#readZxid
-    return isUnchanged || ageMs < Math.max(freshMs, 9 * this.#tookMs)
+    return ageMs < Math.max(freshMs, 9 * this.#tookMs)
   }
 
   async #read(): Promise<CountedOverview> {
@@ -164,8 +167,7 @@ export class TreeReader {
     const found = await overview(session, { timeoutMs })
     for (const { path, folder } of found.groups) this.#followGroup(session, path, folder)
     const paths = found.queues.map(({ path }) => path)
-    const call = { timeoutMs: countTimeoutMs }
-    return countQueues(session, paths, this.#clock.wallMs(), call).then(
+    return this.queues.all(paths).then(
       (queues) => ({ ...found, queues }),
       (error: unknown) => ({ ...found, queues: [], queueProblem: messageOf(error) }),
     )

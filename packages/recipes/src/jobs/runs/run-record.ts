@@ -23,6 +23,8 @@ export interface RecordedError {
    * after 200 characters. Missing if there are none.
    */
   readonly causes?: readonly RecordedError[]
+  /** The top of its stack trace, a frame on each line, with shortened paths. Only the error of a queue's job has it. */
+  readonly stack?: string
 }
 
 /** One run of a function. */

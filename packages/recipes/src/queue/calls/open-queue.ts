@@ -2,6 +2,7 @@
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { parentOf, validatePath } from '@conclave/core/internal'
 import { checkCallOptions } from '@conclave/runtime'
+import { Deadline } from '../../support/calls/deadline.ts'
 import { sessionsOf } from '../../support/calls/sessions.ts'
 import { systemClock } from '../../support/clock.ts'
 import { decodeName } from '../../support/encoding/names.ts'
@@ -10,7 +11,16 @@ import { LastSample } from '../../table/last-sample.ts'
 import { isSetUp } from '../format/settings.ts'
 import { controlOf } from './queue-control.ts'
 import { QueueLinks } from './queue-link.ts'
-import type { QueueControl } from '../types.ts'
+import { QueueLayout } from '../format/layout.ts'
+import { listedJobOf, locateJob } from '../reading/jobs.ts'
+import type { ListedJob, QueueControl } from '../types.ts'
+import { ifStill, removeJob, retryJob, type SeenJob } from '../writing/changes.ts'
+
+/** A queue for a tool that shows jobs, and changes them some time later. */
+export interface OpenedQueue extends QueueControl {
+  /** Like `retry` or `remove`, but returns false if the job has left that state, or another job has taken its id. */
+  changeSeen(method: 'retry' | 'remove', job: SeenJob, call: Call): Promise<boolean>
+}
 
 /**
  * Returns the queue at `path`, such as `/shop/queues/mails`, for the life of the session. It goes by the stored options.
@@ -21,7 +31,7 @@ export async function openQueue(
   session: Session,
   path: string,
   call: Call = {},
-): Promise<QueueControl> {
+): Promise<OpenedQueue> {
   validatePath(path)
   checkCallOptions(call)
   const options = { read: 'linearizable', signal: call.signal, timeoutMs: call.timeoutMs } as const
@@ -35,5 +45,28 @@ export async function openQueue(
     lastSample: new LastSample(systemClock),
     onError: () => undefined,
   })
-  return controlOf(links.of(decodeName(path.slice(path.lastIndexOf('/') + 1)), path))
+  const link = links.of(decodeName(path.slice(path.lastIndexOf('/') + 1)), path)
+  return {
+    ...controlOf(link),
+    changeSeen: async (method, job, limits) =>
+      link.submit(
+        `${method}() of ${link.state.what}`,
+        ifStill(job, method === 'retry' ? retryJob : removeJob),
+        limits,
+      ),
+  }
+}
+
+/** Finds a job of the queue at `path` in the copy of the session's peer. It reads neither its data nor its result. */
+export function findJob(
+  session: Session,
+  { path, id, nowMs }: { readonly path: string; readonly id: string; readonly nowMs: number },
+  call: Call,
+): Promise<ListedJob | undefined> {
+  const layout = new QueueLayout(path)
+  return new Deadline(call, systemClock, `finding a job of ${path}`).during(async ({ signal }) => {
+    const reading = { session, layout, clock: systemClock, nowMs, signal }
+    const found = await locateJob(reading, id, 'local')
+    return found && listedJobOf(found.batch, found.job, nowMs)
+  })
 }

@@ -20,32 +20,41 @@ import { checkId, jobStates } from '../arguments.ts'
 import { isWindowName } from '../format/lanes.ts'
 import { parsePlace } from '../format/layout.ts'
 import { isSetUp, parseSettings } from '../format/settings.ts'
-import { stateOf } from '../format/job-batch.ts'
+import { idOf, stateOf } from '../format/job-batch.ts'
 import type { QueueLink } from './queue-link.ts'
 import { signalJob } from './signal.ts'
 import { countJobsBy } from '../reading/inspection.ts'
 import { forEachBatch } from '../reading/batches.ts'
+import { ErrorGroups } from '../reading/error-groups.ts'
+import { selectionOf, type Selection } from '../reading/selection.ts'
 import { getJob, type Reading } from '../reading/jobs.ts'
 import { readLanes } from '../reading/lanes.ts'
+import type { PageRequest } from '../reading/pages.ts'
 import type {
   ClearOptions,
+  JobErrorGroup,
+  JobListOptions,
   QueueControl,
   QueueDeleteOptions,
-  QueueJobState,
+  RetryAllOptions,
   StoredJob,
 } from '../types.ts'
 import {
   clearBatch,
+  ifStill,
   purgeBatch,
   purgeWindow,
   removeJob,
   retryJob,
   type Change,
   type Deleted,
+  type SeenJob,
 } from '../writing/changes.ts'
 import { asPendingWrite } from '../../support/calls/binding.ts'
 
 const batchesPerClear = 128
+/** The other calls of this process wait behind so many retries at most. */
+const retriesAtOnce = 32
 /** `delete` gives up if other processes keep using the queue. */
 const maxDeleteRounds = 10
 const limitBounds = { min: 1, max: 1_000, what: 'a number of jobs' }
@@ -84,22 +93,16 @@ export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Res
       return job as StoredJob<Data, Result> | undefined
     },
     async list(options = {}) {
-      checkCallOptions(options, ['state', 'after', 'limit', ...callKeys])
-      const { after, limit = 100, signal, timeoutMs } = options
-      const place = typeof after === 'string' ? parsePlace(after) : undefined
-      if (after !== undefined && place === undefined)
-        throw badOption('after', after, 'expected the field next of the previous page')
-      const page = {
-        state: wordOption(options.state, 'state', jobStates),
-        after: place,
-        limit: integerOption(limit, 'limit', limitBounds),
-      }
+      const page = pageRequestOf(options)
+      const { signal, timeoutMs } = options
       return read('list', { signal, timeoutMs }, (reading) => link.pages.list(reading, page))
     },
     counts: (call) =>
       read('counts', call, ({ session, clock, nowMs, signal }) =>
         countJobsBy(clock, session, layout, nowMs, { read: 'linearizable', signal }),
       ),
+    errors: (call) => read('errors', call, groupErrors),
+    retryAll: (options) => asPendingWrite(sessions.pendingWrites, () => retryAll(link, options)),
     retry: (id, call) => change('retry', id, call, retryJob),
     remove(id, call) {
       link.writer.unanswered.forget(id)
@@ -112,6 +115,28 @@ export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Res
     resume: setPaused('resume', false),
     delete: (options) => asPendingWrite(sessions.pendingWrites, () => deleteQueue(link, options)),
   }
+}
+
+/** Throws `BAD_OPTION`. */
+function pageRequestOf(options: JobListOptions): PageRequest {
+  checkCallOptions(options, ['state', 'error', 'order', 'after', 'limit', ...callKeys])
+  const { state, error, after, limit = 100 } = options
+  const place = typeof after === 'string' ? parsePlace(after) : undefined
+  if (after !== undefined && place === undefined)
+    throw badOption('after', after, 'expected the field next of the previous page')
+  return {
+    isSelected: selectionOf({ state, error }),
+    order: wordOption(options.order, 'order', ['oldest', 'newest'] as const) ?? 'oldest',
+    after: place,
+    limit: integerOption(limit, 'limit', limitBounds),
+  }
+}
+
+async function groupErrors(reading: Reading): Promise<JobErrorGroup[]> {
+  const groups = new ErrorGroups(reading.nowMs)
+  await reading.session.sync({ signal: reading.signal })
+  await forEachBatch(reading.session, reading.layout, reading, (batch) => groups.add(batch))
+  return groups.largest()
 }
 
 /** Runs a read, and repeats it in the next session if this one ends. */
@@ -132,17 +157,37 @@ export function readIn<T>(
 async function clear(link: QueueLink, options: ClearOptions): Promise<number> {
   const { sessions } = link.state.host
   const what = `clear() of ${link.state.what}`
-  const given = checkCallOptions(options, ['state', ...callKeys])
-  const state = wordOption(given['state'], 'state', jobStates)
-  if (state === undefined)
-    throw badOption('state', state, `expected one of ${jobStates.join(', ')}`)
+  const given = checkCallOptions(options, ['state', 'olderThanMs', 'error', ...callKeys])
+  if (given['state'] === undefined)
+    throw badOption('state', undefined, `expected one of ${jobStates.join(', ')}`)
+  const isSelected = selectionOf(given)
   const limits = remainingLimits(
     { signal: options.signal, timeoutMs: options.timeoutMs },
     sessions.clock,
   )
   link.writer.unanswered.forgetAll()
-  const { names } = await findBatches(link, what, limits(), (one) => one === state)
-  return deleteFromEach(link, what, limits, names, (name) => clearBatch(name, state))
+  const { names } = await findBatches(link, what, limits(), isSelected)
+  return deleteFromEach(link, what, limits, names, (name) => clearBatch(name, isSelected))
+}
+
+async function retryAll(link: QueueLink, options: RetryAllOptions = {}): Promise<number> {
+  const { sessions } = link.state.host
+  const what = `retryAll() of ${link.state.what}`
+  checkCallOptions(options, ['error', ...callKeys])
+  const { error, signal, timeoutMs } = options
+  const isSelected = selectionOf({ state: 'failed', error })
+  const limits = remainingLimits({ signal, timeoutMs }, sessions.clock)
+  // All are found first, so that a job that fails again is not retried twice.
+  const found = await findBatches(link, what, limits(), isSelected)
+  const jobs = found.names.flatMap((name) => found.jobs.get(name) ?? [])
+  let count = 0
+  for (let at = 0; at < jobs.length; at += retriesAtOnce) {
+    const retries = jobs
+      .slice(at, at + retriesAtOnce)
+      .map(async (job) => link.submit(what, ifStill(job, retryJob), limits()))
+    count += (await Promise.all(retries)).filter(Boolean).length
+  }
+  return count
 }
 
 async function deleteQueue(link: QueueLink, options: QueueDeleteOptions = {}): Promise<boolean> {
@@ -177,7 +222,8 @@ async function deleteQueue(link: QueueLink, options: QueueDeleteOptions = {}): P
       throw refusal(
         `it has ${workerCount === 1 ? 'a worker' : `${workerCount} workers`}, which would create it again; stop() them first`,
       )
-    const { names, jobCount } = await findBatches(link, what, limits(), () => true)
+    const { names, jobs } = await findBatches(link, what, limits(), () => true)
+    const jobCount = jobs.values().reduce((sum, { length }) => sum + length, 0)
     if (jobCount > 0 && !dropsJobs)
       throw refusal(
         `it has ${jobCount === 1 ? '1 job' : `${jobCount} jobs`}; let them finish, or pass dropJobs: true, or --drop-jobs to the command`,
@@ -230,24 +276,26 @@ async function deleteIfEmpty({ session, layout, signal }: Reading): Promise<bool
   }
 }
 
-/** Returns the batches that have a job in a wanted state, and the number of such jobs that calls show. */
+/** Returns the sorted names of the batches that have a selected job, and by those names the selected jobs that calls show. */
 function findBatches(
   link: QueueLink,
   what: string,
   call: Call,
-  isWanted: (state: QueueJobState | undefined) => boolean,
-): Promise<{ names: string[]; jobCount: number }> {
+  isSelected: Selection,
+): Promise<{ names: string[]; jobs: Map<string, SeenJob[]> }> {
   return link.state.host.sessions.reading(what, call, (signal) =>
     readIn(link, signal, async (reading) => {
-      const found = { names: [] as string[], jobCount: 0 }
-      await reading.session.sync({ signal })
-      await forEachBatch(reading.session, reading.layout, reading, ({ name, jobs, createdMs }) => {
-        const states = jobs.map((job) => stateOf(job, createdMs, reading.nowMs)).filter(isWanted)
-        if (states.length > 0) found.names.push(name)
-        found.jobCount += states.filter((state) => state !== undefined).length
+      const { session, layout, nowMs } = reading
+      const found = new Map<string, SeenJob[]>()
+      await session.sync({ signal })
+      await forEachBatch(session, layout, reading, ({ name: batch, jobs, createdMs: addedMs }) => {
+        for (const job of jobs.filter((one) => isSelected(one, addedMs, nowMs))) {
+          const [seen, state] = [found.getOrInsert(batch, []), stateOf(job, addedMs, nowMs)]
+          if (state !== undefined)
+            seen.push({ id: idOf({ job, place: { batch, at: job.at } }), state, addedMs })
+        }
       })
-      found.names.sort()
-      return found
+      return { names: [...found.keys()].sort(), jobs: found }
     }),
   )
 }

@@ -93,6 +93,8 @@ export interface Job extends JobTerms {
   readonly hookAttempts?: number | undefined
   /** When a failed job whose hook is done is deleted. */
   readonly expiryMs?: number | undefined
+  /** The time of its last claim. A claim of 0.12.0 leaves the field as it is. */
+  readonly startedMs?: number | undefined
   readonly endedMs?: number | undefined
   readonly error?: RecordedError | undefined
   /** MessagePack in base64. */
@@ -176,6 +178,11 @@ export function attemptOf({ hook, attempts = 0, hookAttempts = 0 }: Job): number
 /** Returns since when the worker of a claimed job has been gone, if that is stored. */
 export function goneMsOf({ gone, worker }: Job): number | undefined {
   return gone?.worker === worker ? gone?.sinceMs : undefined
+}
+
+/** Returns true if a job waits for another attempt, because the last has thrown or crashed. */
+export function isRetrying({ state, error, attempts, deaths }: Job): boolean {
+  return state === undefined && error !== undefined && (attempts ?? deaths) !== undefined
 }
 
 export function isFinished({ state }: Job): boolean {

@@ -11,8 +11,8 @@ import { textOf } from '../format/stored-json.ts'
 
 /** Even the largest batches make an answer that a client accepts. */
 export const batchesPerRead = 128
-/** Reading this many batches takes some milliseconds. */
-const batchesPerYield = 1_024
+/** Reading this many jobs takes some milliseconds. */
+const jobsPerYield = 1_024
 /** The scans in flight. One after the other, the round trips of 64 would delay each start of a worker. */
 export const scanCount = 8
 
@@ -71,8 +71,11 @@ export async function forEachBatch(
     for await (const znode of source.scan(bucket, { depth: 'children', signal })) {
       const name = layout.batchAt(znode.path)
       if (name === undefined) continue
-      onBatch(parseBatch(name, znode.path, znode))
-      if ((count += 1) % batchesPerYield === 0) await yieldToEventLoop(clock)
+      const batch = parseBatch(name, znode.path, znode)
+      onBatch(batch)
+      if ((count += batch.jobs.length) < jobsPerYield) continue
+      count = 0
+      await yieldToEventLoop(clock)
     }
   }
   const scanRest = async (): Promise<void> => {

@@ -1,11 +1,11 @@
 /** Finds and counts queues, for apps and for operators' tools. It only scans, so the source can be a stopped peer's data. */
 import type { Call, ReadOptions, ZnodeSource } from '@conclave/core'
-import { childPath } from '@conclave/core/internal'
+import { childPath, parseSize, sumOf } from '@conclave/core/internal'
 import { scanned } from '../../support/calls/scanned.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { decodeName } from '../../support/encoding/names.ts'
 import { QueueLayout } from '../format/layout.ts'
-import { dueMsOf, stateOf, weightOf } from '../format/job-batch.ts'
+import { dueMsOf, isRetrying, stateOf, weightOf, type JobBatch } from '../format/job-batch.ts'
 import { defaultSettings, isSetUp, parseSettings } from '../format/settings.ts'
 import type { QueueCounts } from '../types.ts'
 import { forEachBatch } from './batches.ts'
@@ -31,8 +31,19 @@ export function countJobs(
   path: string,
   nowMs: number,
   options?: ReadOptions,
+  onBatch?: (batch: JobBatch) => void,
 ): Promise<QueueCounts> {
-  return countJobsBy(systemClock, source, new QueueLayout(path), nowMs, options)
+  return countJobsBy(systemClock, source, new QueueLayout(path), nowMs, options, onBatch)
+}
+
+/** Returns how many jobs of the queue at `path` were ever done, kept or not. It reads only the writers' receipts. */
+export async function countDoneJobs(
+  source: ZnodeSource,
+  path: string,
+  call: Call,
+): Promise<number> {
+  const receipts = await scanned(source, new QueueLayout(path).writers, 'children', call)
+  return sumOf(receipts.map(({ data }) => parseSize(data))).expiringCount
 }
 
 /** Like `countJobs`, with the clock of an app. */
@@ -42,6 +53,7 @@ export async function countJobsBy(
   layout: QueueLayout,
   nowMs: number,
   options: ReadOptions | undefined,
+  onBatch?: (batch: JobBatch) => void,
 ): Promise<QueueCounts> {
   const signal = options?.signal
   const [root] = await scanned(source, layout.root, 'node', options)
@@ -53,6 +65,7 @@ export async function countJobsBy(
     delayed: 0,
     sleeping: 0,
     awaitingSignal: 0,
+    retrying: 0,
     running: 0,
     failed: 0,
     done: 0,
@@ -62,6 +75,7 @@ export async function countJobsBy(
   if (isSetUp(root)) {
     bytes = await measureWindows(source, layout, { signal })
     await forEachBatch(source, layout, { clock, signal }, (batch) => {
+      onBatch?.(batch)
       bytes += batch.bytes
       for (const job of batch.jobs) {
         const state = stateOf(job, batch.createdMs, nowMs)
@@ -69,6 +83,7 @@ export async function countJobsBy(
         if (state !== undefined) counts[state] += 1
         if (state === 'delayed' && job.step?.type === 'sleep') counts.sleeping += 1
         if (state === 'delayed' && job.step?.type === 'waitFor') counts.awaitingSignal += 1
+        if (isRetrying(job)) counts.retrying += 1
         if (state !== 'waiting') continue
         oldestMs = Math.min(oldestMs, dueMsOf(job, batch.createdMs))
         if (job.group !== undefined) byGroup.set(job.group, (byGroup.get(job.group) ?? 0) + 1)

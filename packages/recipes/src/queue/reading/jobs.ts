@@ -1,6 +1,6 @@
 /** Reads single jobs. pages.ts lists them. */
 import { Buffer } from 'node:buffer'
-import type { Session } from '@conclave/core'
+import type { ReadOptions, Session } from '@conclave/core'
 import { findEach } from '../../support/calls/find-each.ts'
 import type { Clock } from '../../support/clock.ts'
 import { unpackValue } from '../../support/encoding/message-pack.ts'
@@ -34,10 +34,14 @@ export interface LocatedJob {
 }
 
 /** Finds a job by the id that it was given, or else by its generated one. */
-export async function locateJob(reading: Reading, id: string): Promise<LocatedJob | undefined> {
+export async function locateJob(
+  reading: Reading,
+  id: string,
+  read: ReadOptions['read'] = 'linearizable',
+): Promise<LocatedJob | undefined> {
   const { session, layout, signal } = reading
   for (let missed: string | undefined; ;) {
-    const held = (await readIds(session, layout, [id], { read: 'linearizable', signal })).get(id)
+    const held = (await readIds(session, layout, [id], { read, signal })).get(id)
     const place = held ?? parsePlace(id)
     const found = place && (await jobIn(reading, place))
     if (held === undefined) return holdsId(found?.job) ? undefined : found
@@ -81,7 +85,8 @@ export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob
   const { name, priority, createdMs } = batch
   const state = stateOf(job, createdMs, nowMs)
   if (state === undefined) return undefined
-  const { key, group, attempts = 0, endedMs, error, progress, step } = job
+  const { key, group, attempts = 0, startedMs, endedMs, error, progress, step } = job
+  const hasStarted = job.state !== undefined && startedMs !== undefined
   return {
     id: idOf({ job, place: { batch: name, at: job.at } }),
     state,
@@ -91,6 +96,8 @@ export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob
     attempts,
     addedAt: new Date(createdMs),
     dueAt: job.state === undefined ? new Date(dueMsOf(job, createdMs)) : undefined,
+    // Each of the two times is an estimate of the leader's clock.
+    startedAt: hasStarted ? new Date(Math.min(startedMs, endedMs ?? Infinity)) : undefined,
     endedAt: endedMs === undefined ? undefined : new Date(endedMs),
     error,
     onFailed: job.hook,

@@ -1,17 +1,19 @@
-/** Lists the jobs of a queue in the order of their batches' names, a page at a time. */
+/** Lists the jobs of a queue in the order of their batches' names or in reverse, a page at a time. */
 import { ignoring } from '../../support/error-codes.ts'
-import { stateOf, type JobBatch } from '../format/job-batch.ts'
+import type { JobBatch } from '../format/job-batch.ts'
 import { isInLane } from '../format/lanes.ts'
 import { formatPlace, type JobPlace } from '../format/layout.ts'
-import type { JobPage, ListedJob, QueueJobState } from '../types.ts'
+import type { JobPage, ListedJob } from '../types.ts'
 import { batchesPerRead, readBatches, yieldToEventLoop } from './batches.ts'
 import { listedJobOf, type Reading } from './jobs.ts'
+import type { Selection } from './selection.ts'
 
 /** So many listings can go on at a time without reading the names again, if each asks for its next page within `maxMs`. */
 const cursors = { maxCount: 4, maxMs: 60_000 }
 
 export interface PageRequest {
-  readonly state: QueueJobState | undefined
+  readonly isSelected: Selection
+  readonly order: 'oldest' | 'newest'
   readonly after: JobPlace | undefined
   readonly limit: number
 }
@@ -24,53 +26,59 @@ interface Cursor {
 
 /** Keeps the sorted names from one page for the next. Reading them for each page would make a listing quadratic. */
 export class Pages {
-  /** By the `next` of their pages, the oldest first. */
+  /** By the order and the `next` of their pages, the oldest first. */
   readonly #cursors = new Map<string, Cursor & { readonly untilMs: number }>()
 
-  async list(reading: Reading, { state, after, limit }: PageRequest): Promise<JobPage> {
+  async list(reading: Reading, request: PageRequest): Promise<JobPage> {
+    const { isSelected, order, after, limit } = request
+    const isPassed = (at: number, lastAt: number): boolean =>
+      order === 'newest' ? at >= lastAt : at <= lastAt
     const jobs: ListedJob[] = []
     let last: (Cursor & { readonly place: JobPlace }) | undefined
-    for await (const { batch, names, index } of this.#batchesFrom(reading, after)) {
-      for (const job of batch.jobs) {
-        if (batch.name === after?.batch && job.at <= after.at) continue
-        if (state !== undefined && stateOf(job, batch.createdMs, reading.nowMs) !== state) continue
-        const listed = listedJobOf(batch, job, reading.nowMs)
-        if (listed === undefined) continue
-        if (last !== undefined && jobs.length === limit)
-          return { jobs, next: this.#keep(formatPlace(last.place), last, reading.nowMs) }
-        jobs.push(listed)
+    for await (const { batch, names, index } of this.#batchesFrom(reading, request)) {
+      for (const job of order === 'newest' ? batch.jobs.toReversed() : batch.jobs) {
+        if (batch.name === after?.batch && isPassed(job.at, after.at)) continue
+        if (!isSelected(job, batch.createdMs, reading.nowMs)) continue
+        if (last !== undefined && jobs.length === limit) {
+          this.#keep(keyOf(order, last.place), last, reading.nowMs)
+          return { jobs, next: formatPlace(last.place) }
+        }
+        jobs.push(listedJobOf(batch, job, reading.nowMs) as ListedJob)
         last = { names, index, place: { batch: batch.name, at: job.at } }
       }
     }
     return { jobs, next: undefined }
   }
 
-  /** Yields the batches that an earlier page has found, and then those that were added since. */
+  /** Yields the batches that an earlier page has found, and then those that were added since, if they come later. */
   async *#batchesFrom(
     reading: Reading,
-    after: JobPlace | undefined,
+    { order, after }: PageRequest,
   ): AsyncGenerator<Cursor & { readonly batch: JobBatch }> {
-    const key = after === undefined ? '' : formatPlace(after)
+    const key = keyOf(order, after)
     const kept = this.#cursors.get(key)
     this.#cursors.delete(key)
-    let isWanted = (name: string): boolean => name >= (after?.batch ?? '')
+    let isWanted = (name: string): boolean =>
+      after === undefined || (order === 'newest' ? name <= after.batch : name >= after.batch)
     if (kept !== undefined && reading.nowMs < kept.untilMs) {
       await reading.session.sync({ signal: reading.signal })
       yield* batchesAt(reading, kept)
+      if (order === 'newest') return
       isWanted = (name) => name > (kept.names.at(-1) ?? '')
     }
-    yield* batchesAt(reading, {
-      names: (await batchNames(reading)).filter(isWanted).sort(),
-      index: 0,
-    })
+    const names = (await batchNames(reading)).filter(isWanted).sort()
+    yield* batchesAt(reading, { names: order === 'newest' ? names.reverse() : names, index: 0 })
   }
 
-  #keep(next: string, { names, index }: Cursor, nowMs: number): string {
-    for (const [key, { untilMs }] of this.#cursors)
-      if (untilMs <= nowMs || this.#cursors.size >= cursors.maxCount) this.#cursors.delete(key)
-    this.#cursors.set(next, { names, index, untilMs: nowMs + cursors.maxMs })
-    return next
+  #keep(key: string, { names, index }: Cursor, nowMs: number): void {
+    for (const [old, { untilMs }] of this.#cursors)
+      if (untilMs <= nowMs || this.#cursors.size >= cursors.maxCount) this.#cursors.delete(old)
+    this.#cursors.set(key, { names, index, untilMs: nowMs + cursors.maxMs })
   }
+}
+
+function keyOf(order: PageRequest['order'], after: JobPlace | undefined): string {
+  return after === undefined ? '' : `${order} ${formatPlace(after)}`
 }
 
 /** Returns the names of all batches, in no order. */
@@ -85,8 +93,8 @@ async function* batchesAt(
   { session, layout, clock, signal }: Reading,
   { names, index }: Cursor,
 ): AsyncGenerator<Cursor & { readonly batch: JobBatch }> {
-  for (let from = index, count = 1; from < names.length; from += batchesPerRead, count += 1) {
-    if (count % 8 === 0) await yieldToEventLoop(clock)
+  for (let from = index; from < names.length; from += batchesPerRead) {
+    if (from > index) await yieldToEventLoop(clock)
     const some = await readBatches(session, layout, names.slice(from, from + batchesPerRead), {
       signal,
     })

@@ -224,6 +224,7 @@ export class WorkerPlan implements Plan {
     const logBytes = next?.log === undefined ? draft.logBytesOf(job) : 0
     if (!draft.hasRoomFor((result?.length ?? 0) + logBytes)) return false
     if (result !== undefined) draft.attach(claim.place, 'result', result)
+    if (end.type === 'done' && job.hook === undefined) draft.growth.doneCount += 1
     draft.put(claim.place, next)
     return true
   }
@@ -394,7 +395,7 @@ export class WorkerPlan implements Plan {
     const rules = waiting.retry ?? this.#context.rules.retry
     const isPrefetched = room.free <= 0
     if (room.total <= 0 || (isPrefetched && !mayBePrefetched(waiting, rules))) return false
-    const job = claimed(waiting, workerSession.name, rules)
+    const job = claimed(waiting, workerSession.name, rules, draft.nowMs)
     draft.put(place, job)
     this.#groups?.onClaimed(job)
     room.free -= 1

@@ -13,6 +13,7 @@ import {
   type JobRecord,
   type JobTerms,
 } from '../format/job-batch.ts'
+import type { Selection } from '../reading/selection.ts'
 import { discarded, hurried } from '../transitions.ts'
 import type { AddedJob, QueueJobState } from '../types.ts'
 import type { Draft } from './draft.ts'
@@ -210,21 +211,42 @@ export function retryJob(id: string): Change<boolean> {
   }
 }
 
+/** A job as somebody has seen it. A job that takes its id, or is its retry, was added at another time. */
+export interface SeenJob {
+  readonly id: string
+  readonly state: QueueJobState
+  readonly addedMs: number
+}
+
+/** Returns a change that does nothing, and returns false, unless the job is still as it was seen. */
+export function ifStill(seen: SeenJob, changeOf: (id: string) => Change<boolean>): Change<boolean> {
+  const change = changeOf(seen.id)
+  return {
+    ...change,
+    apply(draft, context) {
+      const found = find(draft, seen.id)
+      const isSame =
+        found?.state === seen.state && draft.stored(found.place.batch)?.createdMs === seen.addedMs
+      return isSame && change.apply(draft, context)
+    },
+  }
+}
+
 /** How far a change has got with the jobs of a batch. Their step logs may be too many znodes for one transaction. */
 export interface Deleted {
   readonly count: number
   readonly isComplete: boolean
 }
 
-/** Removes the jobs of one batch that are in a state. */
-export function clearBatch(batch: string, state: QueueJobState): Change<Deleted> {
+/** Removes the selected jobs of one batch. */
+export function clearBatch(batch: string, isSelected: Selection): Change<Deleted> {
   return {
     batch,
     bytes: 0,
     apply(draft) {
       const createdMs = draft.createdMsOf(batch)
       const jobs = draft.batch(batch)?.jobs ?? []
-      const cleared = jobs.filter((job) => stateOf(job, createdMs, draft.nowMs) === state)
+      const cleared = jobs.filter((job) => isSelected(job, createdMs, draft.nowMs))
       return deleteEach(draft, cleared, (at) =>
         remove(draft, foundAt(draft, { batch, at }) as Found),
       )

@@ -77,8 +77,8 @@ export class Draft {
   readonly windows = new Map<string, DraftedValue<string>>()
   /** The outbox's move records that it sets, by path. Without a `version`, the znode is created. */
   readonly records = new Map<string, { text: string; version: number | undefined }>()
-  /** By how much the queue grows, as `maxBytes` counts it. */
-  readonly growth = { jobCount: 0, bytes: 0 }
+  /** By how much the queue grows, as `maxBytes` counts it, and how many jobs are done. */
+  readonly growth = { jobCount: 0, bytes: 0, doneCount: 0 }
   /** True if the transaction adds a job. */
   hasAdds = false
   /** The next text of the znode `usage`, if it changes. */
@@ -303,7 +303,7 @@ function kindOf(priority: number, { group }: JobTerms): number | string {
 }
 
 /** The most that a claim or an end without an error adds to the JSON of a job. */
-const claimBytes = 140
+const claimBytes = 170
 
 /** Returns an upper bound of the size of a job's JSON. A character takes at most six bytes there. */
 function textBytesOf({
