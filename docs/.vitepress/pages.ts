@@ -102,7 +102,7 @@ function readPage(path: string): Page {
     .map(({ children }) => slugger.slug((children ?? []).map(({ content }) => content).join('')))
   const links = tokens
     .flatMap(({ children }) => children ?? [])
-    .flatMap((token) => token.attrGet('href') ?? [])
+    .flatMap((token) => token.attrGet('href')?.toString() ?? [])
     .filter((link) => !isExternal(link))
   return { markdown, links, anchors }
 }
