@@ -214,6 +214,8 @@ export const defaultTiming: Timing = {
 
 /** The longest time for which the others wait for the holder of a read lease. All peers must agree. */
 export const readLeaseMs = 500
+/** The most that the heartbeat slows down through the database. Pings also confirm read leases and the heartbeats of sessions. */
+export const maxIndirectHeartbeatMs = readLeaseMs / 2
 
 /** If the wall clock gains more than this on the monotonic one, the machine slept. Core and driver must agree. */
 export const maxClockNoiseMs = 20

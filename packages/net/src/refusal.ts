@@ -73,6 +73,8 @@ export interface RefusalFacts {
   readonly takenFor?: PeerId
   /** For `UNREACHABLE` and `ENCRYPTION_FAILED`: the system's error code, such as `ECONNREFUSED`. */
   readonly systemError?: string
+  /** For `UNREACHABLE` at a mailbox: why the tunnel has failed, with the remedy. */
+  readonly tunnelFailure?: string
 }
 
 /** Returns the code for a number. */
@@ -83,6 +85,8 @@ export function refusalCodeOf(number: number): RefusalCode {
 
 /** Returns a sentence with the problem and the fix. */
 export function describeRefusal(facts: RefusalFacts, address: string): string {
+  if (facts.tunnelFailure !== undefined)
+    return `the route through the database fails: ${facts.tunnelFailure}`
   const them = facts.peer === 0 ? address : `peer ${facts.peer} (${address})`
   const [what, fix] = facts.by === 'us' ? refusedByUs(facts, them) : refusedByThem(facts, them)
   return `${what}; ${fix}`

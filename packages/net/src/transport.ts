@@ -47,6 +47,8 @@ export interface RemotePeer {
   readonly configurationVersion: number
   /** Only for a peer with discovery. */
   readonly directoryId?: DirectoryId | undefined
+  /** True if the link passes through the database. */
+  readonly isIndirect?: boolean
 }
 
 /** Why a connection did not become a link. For diagnostics, and for the error of `ready()`. */

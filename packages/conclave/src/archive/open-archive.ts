@@ -11,12 +11,16 @@ import { TimedObjectStore } from './timed-object-store.ts'
 
 /** Makes no request yet. Throws `BAD_OPTION` if an SDK or a driver is needed and missing. End with `place.close()`. */
 export function openArchive({ place }: ArchiveLocation, wakeMs?: number): Archive {
-  return new Archive(new TimedObjectStore(openObjectStore(place), machineClock, wakeMs), () =>
+  return archiveOn(openObjectStore(place), wakeMs)
+}
+
+export function archiveOn(objects: ObjectStore, wakeMs?: number): Archive {
+  return new Archive(new TimedObjectStore(objects, machineClock, wakeMs), () =>
     systemEntropy.seed(),
   )
 }
 
-function openObjectStore(place: ArchivePlace): ObjectStore {
+export function openObjectStore(place: ArchivePlace): ObjectStore {
   switch (place.type) {
     case 'file':
       return new FolderObjectStore(place.path)

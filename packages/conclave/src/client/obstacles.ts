@@ -1,5 +1,5 @@
 /** Says why a client cannot use the replica at an address. */
-import { formatAddress, type MemberAddress } from '@conclave/core/internal'
+import { describeAddress, mailboxAt, type MemberAddress } from '@conclave/core/internal'
 import type { ClientEntry } from '@conclave/net'
 
 export interface Obstacle {
@@ -22,7 +22,7 @@ export function obstacleOf(
   entry: ClientEntry,
   { address, isForeign, hasSecret, isForRelay = false }: Circumstances,
 ): Obstacle | undefined {
-  const at = formatAddress(address)
+  const at = describeAddress(address)
   const answerer = 'code' in entry ? entry.claimed : entry.announcement
   if (isForeign && answerer?.ensembleId === 0)
     return { kind: 'absent', text: `the replica at ${at} is still starting` }
@@ -31,6 +31,8 @@ export function obstacleOf(
     const named = name === undefined ? '' : `, named ${JSON.stringify(name)},`
     return { kind: 'absent', text: `another service${named} answers at ${at}` }
   }
+  if ('code' in entry && entry.code === 'UNREACHABLE' && mailboxAt(address) !== undefined)
+    return { kind: 'absent', text: entry.tunnelFailure ? entry.failure : `${at} does not answer` }
   if ('code' in entry) return failureOf(entry, at, hasSecret)
   const busy = (why: string): Obstacle => ({ kind: 'busy', text: `the replica at ${at} ${why}` })
   if (entry.announcement.isLeaving) return busy('is stopping')

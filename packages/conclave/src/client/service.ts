@@ -12,6 +12,7 @@ import type { Host } from '../peer/host.ts'
 import type { WaitReason } from '../platform/wait-reports.ts'
 import type { ConnectOptions } from '../session/remote/connect-options.ts'
 import { openRemoteSession, type FoundService } from '../session/remote/connect.ts'
+import { ClientRoute } from './client-route.ts'
 import { KnownReplicas } from './known-replicas.ts'
 import { serviceRelayAccess } from './relay-search.ts'
 import { ReplicaSearch, type SearchOptions } from './replica-search.ts'
@@ -19,6 +20,7 @@ import { watchForSuccessor } from './successor-watch.ts'
 
 export class Service implements FoundService, Pick<Host, 'identity' | 'relayAccess' | 'database'> {
   readonly identity: unknown
+  readonly route = new ClientRoute()
   readonly #options: PeerOptions & SearchOptions
   readonly #known: KnownReplicas
   #search: ReplicaSearch | undefined
@@ -37,7 +39,13 @@ export class Service implements FoundService, Pick<Host, 'identity' | 'relayAcce
     const { discovery, network } = options
     const { source, name } = discovery
     if (source.type === 'registry') openArchive(source.location).place.close()
-    this.#options = { ...options, discovery, network }
+    this.#options = {
+      ...options,
+      discovery,
+      network,
+      database: databaseOf(options),
+      route: this.route,
+    }
     this.#known = new KnownReplicas(name)
     this.identity = source.type === 'function' ? source.call : JSON.stringify([source, name])
   }
@@ -51,7 +59,7 @@ export class Service implements FoundService, Pick<Host, 'identity' | 'relayAcce
   }
 
   get database(): Host['database'] {
-    return databaseOf(this.#options)
+    return this.#options.database
   }
 
   get relayAccess(): RelayAccess {

@@ -183,6 +183,7 @@ async function start(
     return joinThrough(connectingTo(service, options), path, options, call, {
       peer: undefined,
       source: service.identity,
+      client: service.route,
       findRelay: () => relayOf(service, path),
       openOutbox: outboxOf(service, path),
     })

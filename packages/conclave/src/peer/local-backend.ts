@@ -13,6 +13,7 @@ import {
   type PeerCore,
   type Replica,
   type CoreStatus,
+  type Route,
 } from '@conclave/core/internal'
 import type { Call, Zxid } from '@conclave/core'
 import {
@@ -350,8 +351,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
     this.#refusedLinks.keepOnly((peer) => peer === 0 || members.some((one) => one.id === peer))
   }
 
-  onLink(peer: number, isUp: boolean): void {
-    this.#others.onLink(peer, isUp)
+  onLink(peer: number, route: Route | null): void {
+    this.#others.onLink(peer, route)
   }
 
   onReport(peer: number, report: Message & { readonly type: 'report' }): void {

@@ -290,7 +290,7 @@ test('the capacity is that of a majority of the voters', () => {
     capacityBytes: number,
     role: 'follower' | 'looking' = 'follower',
   ): number => {
-    others.onLink(peer, true)
+    others.onLink(peer, 'direct')
     others.onReport(peer, { type: 'report', role, behind: 0, loopDelayMs: 0, capacityBytes })
     return others.capacityOfMajority([1, 2, 3], 1, 900)
   }
@@ -301,7 +301,7 @@ test('the capacity is that of a majority of the voters', () => {
 test('an undersized voter does not limit the data, but the leader does', () => {
   const others = new OtherPeers(new ManualClock())
   const report = { type: 'report', role: 'follower', behind: 0, loopDelayMs: 0 } as const
-  others.onLink(2, true)
+  others.onLink(2, 'direct')
   others.onReport(2, { ...report, capacityBytes: 500 })
   const capacityOf = (ownBytes: number, undersized?: number): number =>
     others.treeCapacity([1, 2], 1, ownBytes, undersized)

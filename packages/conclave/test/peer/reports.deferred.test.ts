@@ -59,14 +59,26 @@ describe('the reports of peers', () => {
     const own = { id: 1, linked: true, role: 'leader', behind: 0, loopDelayMs: 0 } as const
     const known = (): PeerReport | undefined => others.reports([{ id: 2 } as PeerMember], own)[1]
     const nothing = { role: undefined, behind: undefined, loopDelayMs: undefined }
-    others.onLink(2, true)
-    expect(known()).toEqual({ id: 2, linked: true, ...nothing })
+    others.onLink(2, 'direct')
+    expect(known()).toEqual({ id: 2, linked: true, route: 'direct', ...nothing })
 
     others.onReport(2, { type: 'report', role: 'looking', behind: null, loopDelayMs: 7 })
-    const looking = { id: 2, linked: true, role: 'looking', behind: undefined, loopDelayMs: 7 }
+    const looking = {
+      id: 2,
+      linked: true,
+      route: 'direct',
+      role: 'looking',
+      behind: undefined,
+      loopDelayMs: 7,
+    }
     expect(known()).toEqual(looking)
     clock.advance(6_000)
-    expect(known(), 'an old report is no news').toEqual({ id: 2, linked: true, ...nothing })
+    expect(known(), 'an old report is no news').toEqual({
+      id: 2,
+      linked: true,
+      route: 'direct',
+      ...nothing,
+    })
   })
 })
 

@@ -51,7 +51,7 @@ export class ArchiveLink {
   readonly #archiver: Archiver
   readonly #state: ZabState
   readonly #discovered: DiscoveredPeers
-  readonly #directoryId: string
+  readonly #options: FormationOptions
   readonly #mayStartEmpty: boolean
   #isLeaving = false
   /** Since when the peer has searched although it has a leader, because the head pauses its ensemble. */
@@ -60,13 +60,13 @@ export class ArchiveLink {
   #isSurvivor = false
 
   constructor({ archiver, state, discovered, options, voterCount }: Parts) {
-    const { founderCount, directoryId } = options
+    const { founderCount } = options
     this.founderCount = founderCount || (discovered.hasRegistry ? 1 : voterCount)
     this.#archiver = archiver
     this.applicant = archiver.applicant
     this.#state = state
     this.#discovered = discovered
-    this.#directoryId = directoryId
+    this.#options = options
     this.#mayStartEmpty = founderCount > 0
   }
 
@@ -165,7 +165,8 @@ export class ArchiveLink {
     // The time without a leader begins again whenever an empty peer finds an ensemble, or loses it.
     const hasMissedOwner = this.applicant.ownerSeenMs > leaderlessSinceMs + silentAddressMs
     const hasMissedSurvivor =
-      !this.applicant.hasSeenClosedHead && hasUnreachedSurvivor(this.#discovered, this.#directoryId)
+      !this.applicant.hasSeenClosedHead &&
+      hasUnreachedSurvivor(this.#discovered, this.#options.directoryId)
     const isCutOff = hasMissedOwner || hasMissedSurvivor
     const isStray = this.#discovered.hasRegistry && !hasData && isCutOff
     const yields = this.#discovered.isUnreached ? 'unreached' : isStray ? 'stray' : undefined
@@ -225,7 +226,7 @@ export class ArchiveLink {
       obstacle.type,
     )
     const mayRun = !this.applicant.hasSeenClosedHead && !this.applicant.terms.holdsClaim
-    const unreached = isCutOff && mayRun && describeUnreached(this.#discovered, this.#directoryId)
+    const unreached = isCutOff && mayRun && describeUnreached(this.#discovered, this.#options)
     if (!unreached) return reason
     const { wait } = this.applicant
     const onlyWaits = obstacle.type !== 'recovery-blocked' && !needsAttention(wait)

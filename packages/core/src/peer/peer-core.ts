@@ -276,7 +276,7 @@ export class PeerCore {
         this.#archiver?.tick(event.wallMs, event.skippedMs)
         return
       case 'link-up':
-        return this.#zab.onLinkUp(event.peer, event.directoryId)
+        return this.#zab.onLinkUp(event.peer, event.directoryId, event.isIndirect)
       case 'link-down':
         return this.#zab.onLinkDown(event.peer, event.reason)
       case 'message-received':

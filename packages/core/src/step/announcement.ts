@@ -185,6 +185,8 @@ export type ProbeResult =
       readonly isRefused: boolean
       /** True if the handshake has failed only by its timeout, as with a proxy in front of a dead machine. */
       readonly isTimedOut?: boolean
+      /** True if the tunnel knows why a mailbox cannot be used, which is more than silence. */
+      readonly isExplained?: boolean
       /** True if the remote host reported that nothing listens on the port. */
       readonly isVacant: boolean
     }

@@ -48,6 +48,8 @@ export type Event =
       readonly type: 'link-up'
       readonly peer: PeerId
       readonly directoryId?: DirectoryId | undefined
+      /** True if the link passes through the database. */
+      readonly isIndirect?: boolean
     }
   /** A link is closed. No more answers will arrive on it. */
   | { readonly type: 'link-down'; readonly peer: PeerId; readonly reason: string }

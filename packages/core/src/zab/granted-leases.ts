@@ -146,10 +146,9 @@ export class GrantedLeases {
   }
 
   #onRequest(holder: PeerId, number: number): void {
-    const { notedLeases, options } = this.#state
+    const { notedLeases, heartbeatMs } = this.#state
     if (!this.#keepsUp(holder) || !this.#mayHold(holder)) return
-    const outlastsHeartbeat =
-      notedLeases.leftMs(holder) > options.timing.heartbeatMs + readLeaseMs / 5
+    const outlastsHeartbeat = notedLeases.leftMs(holder) > heartbeatMs + readLeaseMs / 5
     const round = outlastsHeartbeat ? this.#heartbeat.nextRound : this.#heartbeat.requestRound()
     notedLeases.note(holder)
     this.#forgetRequests(holder, round)

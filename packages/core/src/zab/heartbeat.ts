@@ -54,9 +54,9 @@ export class Heartbeat {
 
   /** Sends pings when a heartbeat is due. No round begins until the leader is established. */
   onTick(epoch: number, established: boolean): void {
-    const { id, nowMs, options, machine, history } = this.#state
+    const { id, nowMs, heartbeatMs, machine, history } = this.#state
     if (nowMs < this.#nextBeatMs) return
-    this.#nextBeatMs = nowMs + options.timing.heartbeatMs
+    this.#nextBeatMs = nowMs + heartbeatMs
     if (!established) {
       this.#ping(epoch, 0)
       return

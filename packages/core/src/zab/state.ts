@@ -22,7 +22,7 @@ import { Configurations } from '../ensemble/configurations.ts'
 import type { Quorum } from '../ensemble/quorum.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
-import { diskHangMsOf } from '../limits.ts'
+import { diskHangMsOf, maxIndirectHeartbeatMs } from '../limits.ts'
 import type { LogRecord } from '../step/log-record.ts'
 import type { Outbox } from '../step/outbox.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
@@ -109,6 +109,8 @@ export class ZabState {
   /** The ensemble id that the store still had, even if all else was lost; or 0. */
   readonly #recoveredEnsembleId: EnsembleId
   readonly #links = new Set<PeerId>()
+  /** The links that pass through the database. */
+  readonly indirectLinks = new Set<PeerId>()
   /** The version of the protocol on the latest link to each peer. */
   /** The directories that linked peers have named in their handshakes. */
   readonly #directories = new Map<PeerId, DirectoryId | undefined>()
@@ -165,9 +167,16 @@ export class ZabState {
     return this.#stalledMs
   }
 
+  /** The time between two pings. Through the database each costs a transaction, so they are as rare as the silent-peer deadline allows. */
+  get heartbeatMs(): number {
+    const { heartbeatMs, silentPeerMs } = this.options.timing
+    if (this.indirectLinks.size === 0) return heartbeatMs
+    return Math.max(heartbeatMs, Math.min(silentPeerMs / 4, maxIndirectHeartbeatMs))
+  }
+
   /** Returns the time at which the next ping or pong is overdue, from a peer last heard at `heardMs`. */
   overdueAtMs(heardMs: number): number {
-    return heardMs + 1.5 * this.options.timing.heartbeatMs
+    return heardMs + 1.5 * this.heartbeatMs
   }
 
   /**
@@ -396,6 +405,7 @@ export class ZabState {
   /** Removes a link that is gone, or that this peer will no longer use. */
   linkDown(peer: PeerId): void {
     this.#links.delete(peer)
+    this.indirectLinks.delete(peer)
     this.outbox.dropSends(peer)
   }
 

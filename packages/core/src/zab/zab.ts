@@ -184,9 +184,10 @@ export class Zab implements Agreement {
     if (successor !== null) this.handOver(successor)
   }
 
-  onLinkUp(peer: PeerId, directoryId?: DirectoryId): void {
+  onLinkUp(peer: PeerId, directoryId?: DirectoryId, isIndirect = false): void {
     const state = this.#state
     state.linkUp(peer, directoryId)
+    if (isIndirect) state.indirectLinks.add(peer)
     this.#earlyFollowerInfos.delete(peer)
     if (state.id === 0 || state.isImpostor(peer)) state.disconnect(peer, impostorReason)
     else if (this.#phase instanceof Election) this.#phase.onLinkUp(peer)

@@ -10,7 +10,7 @@
  * A peer can have several addresses, for example if it has moved to another machine. Each failure changes to
  * the next one.
  */
-import { formatAddress } from '@conclave/core/internal'
+import { describeAddress, formatAddress, mailboxAt } from '@conclave/core/internal'
 import type { CancelTimer } from '@conclave/runtime'
 import { Attempt, type AttemptOptions, type ProvedConnection } from './attempt.ts'
 import { randomFraction, type RandomBytes } from '../entropy.ts'
@@ -50,6 +50,11 @@ export class Dialler {
 
   get hosts(): readonly string[] {
     return this.#addresses.map(({ host }) => host)
+  }
+
+  /** True if it dials through the database. */
+  get isIndirect(): boolean {
+    return mailboxAt(this.#addresses[0]) !== undefined
   }
 
   /** Changes the addresses for later attempts. Returns false if they are the same. */
@@ -141,7 +146,7 @@ export class Dialler {
     const facts = factsOf('UNREACHABLE', id)
     onRefused(
       systemError === undefined ? facts : { ...facts, systemError },
-      formatAddress({ host, port }),
+      describeAddress({ host, port }),
     )
   }
 }

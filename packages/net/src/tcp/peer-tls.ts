@@ -38,14 +38,21 @@ export class PeerTls {
   readonly server: Server
   readonly #hostnameVerification: boolean
   readonly #names: readonly string[] | undefined
+  #options: SecureContextOptions
   #context: SecureContext
 
   constructor({ credentials, hostnameVerification, names }: PeerTlsOptions) {
     const options = { ...credentials, ...protocol }
     this.#hostnameVerification = hostnameVerification
     this.#names = names
+    this.#options = options
     this.#context = createSecureContext(options)
-    this.server = createServer({ ...options, requestCert: true, rejectUnauthorized: false })
+    this.server = this.newServer()
+  }
+
+  /** Returns another server like `server`, with the current certificates. */
+  newServer(): Server {
+    return createServer({ ...this.#options, requestCert: true, rejectUnauthorized: false })
   }
 
   /** Uses new certificates for later connections. Throws if they are invalid. */
@@ -53,6 +60,7 @@ export class PeerTls {
     const options = { ...credentials, ...protocol }
     this.#context = createSecureContext(options)
     this.server.setSecureContext(options)
+    this.#options = options
   }
 
   /** Begins TLS on a connection that we have dialled. */

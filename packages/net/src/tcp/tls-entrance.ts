@@ -4,11 +4,13 @@
  * refusal.
  */
 import type { Socket } from 'node:net'
+import type { Server } from 'node:tls'
 import type { CancelTimer, Clock } from '@conclave/runtime'
 import { remoteAddressOf } from './connection.ts'
 import type { TransportLimits } from '../limits.ts'
 import type { PeerTls } from './peer-tls.ts'
 import type { RefusalCode } from '../refusal.ts'
+import { tunnelHost, withAddressOf } from '../tunnel/tunnel-socket.ts'
 
 export interface TlsEntranceOptions {
   readonly tls: PeerTls
@@ -35,26 +37,19 @@ export class TlsEntrance {
    * not the original.
    */
   readonly #arrivals = new Map<string, Arrival>()
+  #tunnelCount = 0
 
   constructor(options: TlsEntranceOptions) {
     this.#options = options
-    const { server } = options.tls
-    server.on('secureConnection', (socket) => {
-      if (this.#leave(endsOf(socket))) options.onSocket(socket)
-      else socket.destroy()
-    })
-    server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-      // Other errors are network failures, not refusals.
-      if (error.code?.startsWith('ERR_SSL') === true) this.#refuse(endsOf(socket), 'NOT_A_PEER')
-      socket.destroy()
-    })
+    this.#serve(options.tls.server, endsOf)
   }
 
   accept(socket: Socket): void {
     // Without this listener, a connection that is reset would end the host process.
     socket.on('error', () => undefined)
     const { clock, limits, tls, onSocket } = this.#options
-    const ends = endsOf(socket)
+    const isIndirect = socket.remoteAddress === tunnelHost
+    const ends = isIndirect ? `${tunnelHost} ${(this.#tunnelCount += 1)}` : endsOf(socket)
     const arrival: Arrival = {
       socket,
       address: remoteAddressOf(socket),
@@ -70,7 +65,9 @@ export class TlsEntrance {
       socket.pause()
       socket.unshift(first)
       if (first[0] === tlsHandshake) {
-        tls.server.emit('connection', socket)
+        // A socket of the tunnel has no endpoints to recognize it by, so it gets a server of its own.
+        const server = isIndirect ? this.#serve(tls.newServer(), () => ends) : tls.server
+        server.emit('connection', socket)
       } else if (this.#leave(ends)) {
         onSocket(socket)
         socket.resume()
@@ -88,6 +85,20 @@ export class TlsEntrance {
       this.#leave(ends)
       socket.destroy()
     }
+  }
+
+  #serve(server: Server, keyOf: (secured: Socket) => string): Server {
+    server.on('secureConnection', (secured) => {
+      const arrival = this.#arrivals.get(keyOf(secured))
+      if (arrival === undefined) return void secured.destroy()
+      this.#leave(keyOf(secured))
+      this.#options.onSocket(withAddressOf(arrival.socket, secured))
+    })
+    return server.on('tlsClientError', (error: NodeJS.ErrnoException, secured) => {
+      // Other errors are network failures, not refusals.
+      if (error.code?.startsWith('ERR_SSL') === true) this.#refuse(keyOf(secured), 'NOT_A_PEER')
+      secured.destroy()
+    })
   }
 
   /** Stops tracking a connection. Returns false if it was not tracked. */

@@ -121,6 +121,11 @@ export interface AppHealth {
    * committed jobs that cannot leave the outbox, and `member` if the others cannot see this process.
    */
   readonly works: readonly WorkHealth[]
+  /**
+   * With `replica: false`: how the last connection to a replica has run, over TCP or through the database, which is slower.
+   * A replica has the routes of its links in `status().peers`.
+   */
+  readonly route?: 'direct' | 'database' | undefined
 }
 
 /** The peer of an app. */
@@ -134,6 +139,8 @@ export interface AppPeer<Peer> {
   readonly findRelay?: () => RelayPlace | undefined
   /** @internal Set if the ensemble is in a database, whose transactions can then add jobs. */
   readonly openOutbox?: OpenOutboxTable | undefined
+  /** @internal Set for a client of a service. `claimWork` throws if it may not take work on its route. */
+  readonly client?: Pick<AppHealth, 'route'> & { claimWork(what: string): void }
 }
 
 /**
@@ -162,6 +169,7 @@ export class App<Peer = any> implements AsyncDisposable {
   #queues: QueueLinks | undefined
   #routers: Routers | undefined
   #directRouter: DirectRouter | undefined
+  readonly #claimWork = (what: string): void => this.#host.client?.claimWork(what)
 
   /** @internal Call `join`. */
   constructor(
@@ -399,6 +407,7 @@ export class App<Peer = any> implements AsyncDisposable {
     const work = `lead ${name}`
     checkFunction(fn, work)
     checkOptions(given, [], work)
+    this.#claimWork(work)
     const candidate = new Candidate(work, fn)
     const campaign: SupervisedWork = (session, stopping, supervisor) =>
       candidate.lead(new Election(session, path, this.#queueOptions), supervisor, stopping)
@@ -440,6 +449,7 @@ export class App<Peer = any> implements AsyncDisposable {
     checkPartitions(options)
     checkFunction(work, `partitions ${name}`)
     checkOptions(given, [], `partitions ${name}`)
+    this.#claimWork(`partitions ${name}`)
     const nameOf = (partition: Partition): string => `partition ${String(partition)} of ${name}`
     let partitioner: Partitioner<Partition> | undefined
     const share: SupervisedWork = (session, signal, supervisor) => {
@@ -692,6 +702,7 @@ export class App<Peer = any> implements AsyncDisposable {
    * is wrong by more than 30 minutes, and reports that there, too.
    */
   schedule(name: string, when: When | PointInTime, fn: JobFunction, options?: JobOptions): Job {
+    this.#claimWork(`schedule ${name}`)
     return beginJob(this.#member, name, withoutDate(when), fn, options)
   }
 
@@ -726,6 +737,7 @@ export class App<Peer = any> implements AsyncDisposable {
     fn?: PlanFunction<Data>,
     options?: SchedulesOptions,
   ): Schedules<Data> {
+    if (fn !== undefined) this.#claimWork(`schedules ${name}`)
     return beginSchedules(
       this.#member,
       { name, path: this.#pathOf('schedules', name) },
@@ -751,7 +763,13 @@ export class App<Peer = any> implements AsyncDisposable {
       { sessions, lastSample, onError: sessions.onError },
       open && { open, appPath: this.path, pathOf: (queue) => this.#pathOf('queues', queue) },
     )
-    return queueOf(sessions, this.#queues.of(name, path), this.#queues.outbox, options)
+    return queueOf(
+      sessions,
+      this.#queues.of(name, path),
+      this.#queues.outbox,
+      options,
+      this.#claimWork,
+    )
   }
 
   /**
@@ -760,6 +778,7 @@ export class App<Peer = any> implements AsyncDisposable {
    */
   async duringGrace<T>(name: string, fn: () => Promise<T>): Promise<T | undefined> {
     const { grace } = this.#reconnecting
+    this.#claimWork(name)
     return grace.hasBegun ? undefined : grace.duringRun(name, fn)
   }
 
@@ -820,7 +839,8 @@ export class App<Peer = any> implements AsyncDisposable {
     const opened = currentSession?.state === 'connected' || currentSession?.state === 'suspended'
     const state = isClosing ? 'closed' : opened ? currentSession.state : 'opening'
     const ok = state === 'connected' && works.every((work) => work.state !== 'failed')
-    return { ok, state, error, works }
+    const route = this.#host.client?.route
+    return { ok, state, error, works, ...(route && { route }) }
   }
 
   /**

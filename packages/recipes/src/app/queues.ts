@@ -67,6 +67,7 @@ export function queueOf<Data, Result>(
   link: QueueLink,
   outbox: Outbox | undefined,
   options: (QueueLimits & QueueDefaults) | undefined,
+  claimWork: (what: string) => void,
 ): Queue<Data, Result> {
   const limits = checkLimits(options, link.state.what)
   if (options?.retry !== undefined) link.giveRetry(checkRetry(options.retry))
@@ -79,13 +80,15 @@ export function queueOf<Data, Result>(
     add: (...given) => producer.add(...given),
     addAll: (jobs, call) => producer.addAll(jobs, call),
     run: (data, given) => producer.run(data, given) as Promise<Result>,
-    work: (fn, given) =>
-      beginWork(
+    work: (fn, given) => {
+      claimWork(`work() of ${link.state.what}`)
+      return beginWork(
         reconnecting,
         link,
         fn as (job: QueueJob) => unknown,
         given as WorkerOptions | undefined,
-      ),
+      )
+    },
   }
 }
 

@@ -39,12 +39,14 @@ export interface PostgresTable {
   /** Separates the services in one table. */
   readonly prefix: string
   readonly isMoveTarget: boolean
+  /** Replaces the platform as the site of this process. It is no part of the place. */
+  readonly site?: string
 }
 
 type Refuse = (advice: string) => never
 
 /** The settings of the place, which follow `conclave.`. */
-export const tableSettings = ['prefix', 'table', 'movedTo', 'passwordFile']
+export const tableSettings = ['prefix', 'table', 'movedTo', 'passwordFile', 'site']
 
 /** Migration tools own the schema `public`, and Supabase publishes it. */
 const defaultTable = 'conclave.objects'
@@ -61,7 +63,10 @@ export function postgresTableOf(url: PostgresUrl, refuse: Refuse): PostgresTable
     refuse("conclave.prefix must have 1 to 200 letters, digits or _ . / -, such as 'shop'")
   const movedTo = own.get('movedTo') ?? ''
   const isMoveTarget = movedTo !== '' && isNamedBy(movedTo, login, refuse)
-  return { type: 'postgres', login, schema, table, prefix, isMoveTarget }
+  const site = own.get('site')
+  if (site !== undefined && !/^[\w.-]{1,64}$/.test(site))
+    refuse("conclave.site must have 1 to 64 letters, digits or _ . -, such as 'production'")
+  return { type: 'postgres', login, schema, table, prefix, isMoveTarget, ...(site && { site }) }
 }
 
 /** Returns a URL that names the place, without the user, the password and the settings of the connection. */

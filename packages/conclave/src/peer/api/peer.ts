@@ -122,6 +122,11 @@ export interface PeerReport {
   readonly id: number
   /** False if there is no connection to the peer. */
   readonly linked: boolean
+  /**
+   * How the link to the peer runs: over TCP, or through the database, which is slower. It is missing without a link, and in a
+   * peer's report of itself.
+   */
+  readonly route?: 'direct' | 'database' | undefined
   /** Its role, or `looking` while its disk hangs; `undefined` if it is not known. */
   readonly role: Role | undefined
   /**

@@ -1,12 +1,19 @@
 /** The callbacks through which the driver, a peer's main loop, reports to `LocalBackend`. */
-import type { CoordinationError, Message, Replica, CoreStatus } from '@conclave/core/internal'
+import type {
+  CoordinationError,
+  Message,
+  Replica,
+  CoreStatus,
+  Route,
+} from '@conclave/core/internal'
 import type { LinkRefusal } from '@conclave/net'
 
 /** Receives the events that concern the whole peer, not a single session. */
 export interface DriverListener {
   onStatus(status: CoreStatus): void
   onRefused(refusal: LinkRefusal): void
-  onLink(peer: number, isUp: boolean): void
+  /** `route` is `null` if the link is down. */
+  onLink(peer: number, route: Route | null): void
   /** Another peer has sent its periodic status report. */
   onReport(peer: number, report: Message & { readonly type: 'report' }): void
   /** A purge of the log has ended. `failure` says why some segments could not be deleted. */

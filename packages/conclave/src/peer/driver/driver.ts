@@ -137,13 +137,13 @@ export class Driver implements SessionHost {
 
   /** Turns the transport's callbacks into events. The transport may call it before `start()`. */
   readonly transportListener: TransportListener = {
-    onLinkUp: (peer, { directoryId, protocolVersion }) => {
+    onLinkUp: (peer, { directoryId, protocolVersion, isIndirect = false }) => {
       this.#versions.onLinkUp(peer, protocolVersion)
-      this.#listener.onLink(peer, true)
-      this.#enqueue({ type: 'link-up', peer, directoryId })
+      this.#listener.onLink(peer, isIndirect ? 'database' : 'direct')
+      this.#enqueue({ type: 'link-up', peer, directoryId, isIndirect })
     },
     onLinkDown: (peer, reason) => {
-      this.#listener.onLink(peer, false)
+      this.#listener.onLink(peer, null)
       this.#enqueue({ type: 'link-down', peer, reason })
     },
     onMessages: (from, messages) => {

@@ -2,7 +2,7 @@
  * Exchanges status reports with the other peers once a second, and tracks which of them are connected. This is for
  * monitoring and for the memory budget; the protocol does not depend on it.
  */
-import type { Message, PeerCore } from '@conclave/core/internal'
+import type { Message, PeerCore, Route } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
 import type { Clock } from '@conclave/runtime'
 import { publicSessionId } from '../../session/local/session-results.ts'
@@ -31,6 +31,8 @@ export class OtherPeers {
     number,
     { readonly report: ReportMessage; readonly atMs: number } | undefined
   >()
+  /** The route of each link. */
+  readonly #routes = new Map<number, Route>()
   /** The last host name of each server id. It outlasts the link, so that an operator can find a silent peer. */
   readonly #hostnames = new Map<number, string>()
   #cancel: (() => void) | undefined
@@ -73,8 +75,10 @@ export class OtherPeers {
     this.#cancel?.()
   }
 
-  onLink(peer: number, isUp: boolean): void {
-    if (!isUp) return void this.#links.delete(peer)
+  onLink(peer: number, route: Route | null): void {
+    this.#routes.delete(peer)
+    if (route === null) return void this.#links.delete(peer)
+    this.#routes.set(peer, route)
     this.#links.set(peer, undefined)
     // The peer may have moved, or be another one with the same id.
     this.#hostnames.delete(peer)
@@ -143,9 +147,11 @@ export class OtherPeers {
   #reportOf(id: number): PeerReport {
     const { role, behind, loopDelayMs } = this.#recentReport(id) ?? unknown
     const hostname = this.#hostnames.get(id)
+    const route = this.#routes.get(id)
     const report = {
       id,
       linked: this.#links.has(id),
+      ...(route && { route }),
       role,
       behind: behind ?? undefined,
       loopDelayMs,

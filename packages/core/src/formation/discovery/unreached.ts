@@ -1,5 +1,7 @@
 /** Says which of the members that a registry's head names do not answer, and what usually causes that. */
 import { formatAddress } from '../../ensemble/configuration.ts'
+import { mailboxAddressOf } from '../../ensemble/mailbox-address.ts'
+import type { FormationOptions } from '../../step/recovered-state.ts'
 import type { Registration } from '../../step/registry.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
 
@@ -25,17 +27,29 @@ export interface Unreached {
 }
 
 /** Returns `null` if all answer, or none has failed yet. */
-export function describeUnreached(discovered: DiscoveredPeers, ownId: string): Unreached | null {
-  const addresses = unreachedMembers(discovered, ownId).flatMap((one) => one.addresses)
+export function describeUnreached(
+  discovered: DiscoveredPeers,
+  { directoryId, tunnel }: Pick<FormationOptions, 'directoryId' | 'tunnel'>,
+): Unreached | null {
+  const members = unreachedMembers(discovered, directoryId)
+  const addresses = members.flatMap((one) => one.addresses)
   const results = addresses.flatMap((one) => discovered.contactAt(one)?.last?.result ?? [])
   if (results.length === 0) return null
   const hostname = discovered.listing?.members[0]?.hostname
   const leader = hostname === undefined ? '' : `, whose last leader ran on ${hostname}`
   const tried = `cannot reach the other replicas at ${addresses.map(formatAddress).join(', ')}${leader}`
-  const refusal = results.find((one) => 'failure' in one && one.isRefused && !one.isTimedOut)
+  const atMailboxes = members.flatMap((one) => {
+    const result = discovered.contactAt(mailboxAddressOf(one.directoryId))?.last?.result
+    return result !== undefined && 'failure' in result ? result : []
+  })
+  const refusal = [...results, ...atMailboxes].find(
+    (one) => 'failure' in one && one.isRefused && !one.isTimedOut,
+  )
   if (refusal !== undefined && 'failure' in refusal)
     return { fact: `${tried}: ${refusal.failure}`, remedy: null }
   const ports = [...new Set(addresses.map(({ port }) => port))].join(', ')
   const remedy = `allow TCP port ${ports} between the replicas, or set ensemble.address behind a NAT`
-  return { fact: tried, remedy }
+  if (typeof tunnel === 'object') return { fact: tried, remedy: `${remedy}. ${tunnel.advice}` }
+  const explained = atMailboxes.find(({ isExplained }) => isExplained === true)
+  return { fact: explained ? `${tried}, and ${explained.failure}` : tried, remedy }
 }

@@ -54,3 +54,8 @@ export function supersededDetail(
 export function nameOf(address: MemberAddress | undefined): string {
   return address === undefined ? 'another replica' : formatAddress(address)
 }
+
+export function detourWarning(addresses: readonly string[]): Warning {
+  const message = `this replica cannot reach another one at ${addresses.join(', ')}, so they talk through the database. That is slower, and held locks end 8 s into an outage of the database. If your platform lets instances connect to each other, allow that TCP port between them; the direct link then returns by itself`
+  return { type: 'warn', code: 'CONCLAVE_INDIRECT', message }
+}

@@ -64,6 +64,12 @@ export const reachMs = 3 * probeMs.searching
 /** A learner counts as caught up if it has everything that was committed one to two of these intervals ago. */
 export const lagMs = 500
 
+/**
+ * Detours through the database. A peer tries a mailbox once an address has not answered its first probe for `firstAnswer`. It
+ * does so often for `eager`, and then rarely. It warns after `warning`, because the network of a new pod may need some seconds.
+ */
+export const detourMs = { firstAnswer: 300, eager: 10_000, warning: 8_000 }
+
 // Moving votes.
 
 /** A voter that leaves waits for a member that has been silent for less than this. */

@@ -1,0 +1,35 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import { archiveOption } from '../src/archive/url/archive-options.ts'
+import type { PostgresTable } from '../src/archive/url/postgres-options.ts'
+import { siteOf } from '../src/options/site.ts'
+
+afterEach(() => void vi.unstubAllEnvs())
+
+const placeWith = (query: string): PostgresTable =>
+  archiveOption(`postgres://db/shop${query}`)!.place as PostgresTable
+
+test.each([
+  [{}, '', '', ''],
+  [{ NODE_ENV: 'production' }, '', '', ''],
+  [{ K_SERVICE: 'shop' }, '', 'cloud-run', ''],
+  [{ CLOUD_RUN_JOB: 'import' }, '', 'cloud-run', ''],
+  [{ DYNO: 'web.1', NODE_ENV: 'development' }, '', '', ''],
+  [{ DYNO: 'web.1', CI: 'true' }, '', '', ''],
+  [{ DYNO: 'web.1', CI: 'true', NODE_ENV: 'production' }, '', 'heroku', ''],
+  [{ DYNO: 'web.1' }, '?conclave.site=shop', 'shop', ''],
+  [{ DYNO: 'web.1', HEROKU_PR_NUMBER: '17' }, '?conclave.site=shop', 'shop', '17'],
+  [{ IS_PULL_REQUEST: 'true', RENDER_GIT_BRANCH: 'fix/a b' }, '', '', 'fix-a-b'],
+  [{ RENDER_INSTANCE_ID: 'srv-1', IS_PULL_REQUEST: 'false' }, '', 'render', ''],
+])(
+  'with %o and "%s", the site is "%s", and the preview "%s"',
+  (variables, query, name, preview) => {
+    const none = { NODE_ENV: undefined, CI: undefined, KUBERNETES_SERVICE_HOST: undefined }
+    for (const [key, value] of Object.entries({ ...none, ...variables })) vi.stubEnv(key, value)
+
+    expect(siteOf(placeWith(query))).toEqual({ name, preview })
+  },
+)
+
+test.each(['', 'a%20b'])('conclave.site="%s" is refused', (site) => {
+  expect(() => placeWith(`?conclave.site=${site}`)).toThrow('conclave.site must have 1 to 64')
+})

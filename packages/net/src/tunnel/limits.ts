@@ -1,0 +1,28 @@
+/** The limits and times of the tunnel. */
+const kib = 1024
+const mib = 1024 * kib
+
+/** The most bytes of a connection that its reader has not confirmed. It bounds the rows for a dead process, and the wait of a heartbeat. */
+export const windowBytes = 256 * kib
+/** A reader confirms bytes in steps of this size. */
+export const creditBytes = windowBytes / 4
+/** The most recipients of one statement. */
+export const maxLetterCount = 16
+
+/** The sizes of the table at which direct messages stop, and then all connections. Small plans have 1 GB. */
+export const maxTableBytes = { relay: 256 * mib, all: 512 * mib }
+
+/** The longest pause between two reads of the mailbox. Without a bell, it is at most a quarter of the time since the last traffic. */
+export const pollMs = { busyReplica: 20, idleReplica: 75, client: 200, dormant: 500, bell: 500 }
+/** A replica is busy for this long after traffic on the data lane of a link. */
+export const busyMs = 10_000
+/** The pause after a failed statement: while connections wait for it, and otherwise. */
+export const retryMs = { first: 100, later: 1_000 }
+/** The connections end once statements have failed for this long. */
+export const maxFailingMs = 3_000
+/** A replica becomes dormant this long after its last connection. A probe is often followed by another, or by a link. */
+export const lingerMs = 3_000
+/** How long `close` waits for the last letters. */
+export const farewellMs = 500
+/** The least time between two equal warnings. */
+export const repeatWarningMs = 60_000
