@@ -89,6 +89,7 @@ long_long-formation() {
   read -r first second <<<"${pairs[$1 - 1]}"
   step "$first" $hour "${run[@]}" "$first" &
   step "$second" $hour "${run[@]}" "$second"
+  (($1 != 2)) || step routes $hour "${run[@]}" routes
   (($1 != 3)) || step life $hour "${run[@]}" life
   (($1 != 4)) || step database $hour "${run[@]}" database
   wait $!

@@ -7,6 +7,7 @@ import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
 import { databaseMishaps } from './registry/database-mishaps.ts'
 import { mishaps } from './registry/mishaps.ts'
+import { routeMishaps } from './routes/route-mishaps.ts'
 import { smallDeploys } from './small-deploys.ts'
 import { replaceAfterMs, World, type Replica } from './world.ts'
 
@@ -33,6 +34,7 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
  * `registry`: that bucket is also its discovery, and half of the seeds begin with two replicas.
  * `database`: the registry is a database, which goes back in time.
  * `life`: ordinary events of a service on a bucket (odd seeds) or a database, and kills at any moment.
+ * `routes`: the direct links of a service on a database, and its tunnel, fail, return and flap.
  */
 export const runKinds = [
   'faults',
@@ -45,6 +47,7 @@ export const runKinds = [
   'registry',
   'database',
   'life',
+  'routes',
 ] as const
 export type RunKind = (typeof runKinds)[number]
 
@@ -63,6 +66,7 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
     registry: () => mishaps(world, seed % 4 < 2),
     database: () => databaseMishaps(world),
     life: () => ordinaryLife(world, seed % 2 === 0 ? 'database' : 'bucket'),
+    routes: routeMishaps,
   }
   try {
     const ending = await runs[kind](world)

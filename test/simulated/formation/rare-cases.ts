@@ -38,6 +38,15 @@ const expected: Record<RunKind, readonly string[]> = {
     'a supplanted dump',
   ],
   life: ['a promised failover', 'a failover that was not promised', 'a casting vote'],
+  routes: [
+    'a link through the database',
+    'both routes at once',
+    'a firewall in one direction',
+    'a return to direct links',
+    'a crash of the database',
+    'a casting vote',
+    'a deploy',
+  ],
 }
 
 export function missedCases(

@@ -4,7 +4,7 @@
  *   npm run suite -- sim:formation --seeds 2000 --first 1                     2,000 seeds from 1 on, each with every kind of run
  *   npm run suite -- sim:formation --seeds 1 --first 42 --kind lags --trace   one run, with all that happened
  *
- * The kinds are faults, operations, lags, healing, interruptions, setbacks, backup, registry, database and life: see random-runs.ts. Exits with 1 if a run
+ * The kinds are faults, operations, lags, healing, interruptions, setbacks, backup, registry, database, life and routes: see random-runs.ts. Exits with 1 if a run
  * fails, and prints the command that repeats it. From 500 seeds on, it also fails if a kind never reaches one of its rare cases.
  */
 import { parseArgs } from 'node:util'

@@ -1,0 +1,68 @@
+/** The choice between direct links and the tunnel. */
+import { expect, test } from 'vitest'
+import { runSeed } from '../random-runs.ts'
+import { newWorld } from '../steps.ts'
+import { RoutedService } from './routed-service.ts'
+
+async function pair(firewall: 'drops' | 'rejects' | undefined): Promise<RoutedService> {
+  const routed = new RoutedService(newWorld(), { hasBell: true, sharesAddress: false })
+  routed.setFirewall(String(firewall), () => firewall)
+  await routed.deployment.service.addMany(2)
+  await routed.deployment.settle()
+  return routed
+}
+
+const indirectWarnings = ({ world }: RoutedService): string[] =>
+  world.warningTexts.filter((text) => text.includes('talk through the database'))
+
+test('a pair with direct links sends no letter, and reads twice a second', async () => {
+  const routed = await pair(undefined)
+  const { world, mailboxes } = routed
+
+  await world.advance(15_000)
+
+  expect(routed.routes).toEqual(['direct', 'direct'])
+  expect(mailboxes.counts).toMatchObject({ send: 0, active: 0 })
+  expect(mailboxes.counts.take).toBeLessThanOrEqual(2 * (1 + world.nowMs / 500))
+})
+
+test('a pair behind a firewall warns once with the address, and returns when it opens', async () => {
+  const routed = await pair('drops')
+  expect(routed.routes).toEqual(['database', 'database'])
+
+  await routed.world.advance(20_000)
+  routed.setFirewall('open', () => undefined)
+  await routed.untilAllRoutes('direct', 8_000)
+
+  const addresses = indirectWarnings(routed).map((text) => /:(\d+),/.exec(text)?.[1])
+  expect(addresses.toSorted()).toEqual(['1', '2'])
+})
+
+test('U23: a replica whose address is vacant stays on its detour through an outage of the mailboxes', async () => {
+  const routed = await pair('rejects')
+  const { world } = routed
+
+  routed.mailFaultOf = () => 'refuses'
+  await world.advance(7_000)
+  expect(routed.routes).toEqual([])
+  const refusals = world.statuses.flatMap((status) => status.refusals).join()
+  expect(refusals).not.toMatch('nothing listens')
+  routed.mailFaultOf = () => undefined
+
+  await routed.untilAllRoutes('database', 6_000)
+})
+
+test('a replica of another site stays out, and says why', async () => {
+  const routed = await pair('drops')
+  routed.siteOf = () => 'laptop'
+
+  const { replica } = await routed.deployment.service.add()
+  await routed.world.advance(10_000)
+
+  expect(replica.peer.status().reason).toMatch('add conclave.site=production to its URL')
+  expect(routed.world.leader?.peer.status().members).toHaveLength(2)
+})
+
+test.each([1, 2, 3])('the random run %d of routes passes', async (seed) => {
+  expect((await runSeed(seed, 'routes')).failure).toBeUndefined()
+})
