@@ -73,17 +73,12 @@ export function nextBatchOf(
     if (pending.get(path)?.add({ change, call }) !== undefined) continue
     const oldBytes = oldSizes?.get(path)
     readBytes += oldBytes ?? averageBytes
-    // Large new values usually replace large ones, which the average hides among many small keys.
-    const fits = Math.max(readBytes, writtenBytes) <= chunkBytes
-    if (pending.size < (fits ? maxChunkSize : minChunkSize)) {
+    // The write would leave out any further key, and the next batch would read its old value again.
+    const isFull = writtenBytes >= maxBatchBytes
+    if (!isFull && pending.size < (readBytes <= chunkBytes ? maxChunkSize : minChunkSize)) {
       pending.set(path, new Set([{ change, call }]))
       writtenBytes += newBytesOf(change, oldBytes)
-    } else if (
-      writtenBytes < maxBatchBytes ||
-      pending.size + skipped.add(path).size > maxChunkSize
-    ) {
-      break
-    }
+    } else if (!isFull || pending.size + skipped.add(path).size > maxChunkSize) break
   }
   return pending
 }

@@ -6,7 +6,7 @@ import { nextBatchOf } from '../../src/table/next-batch.ts'
 
 test.each([
   [100, 256],
-  [100_000, 11],
+  [100_000, 3],
 ])(
   'in a table of mostly small values, a batch of %i bytes for each key has %i keys',
   (bytes, keyCount) => {
