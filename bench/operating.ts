@@ -2,8 +2,7 @@
  * `npm run bench -- operating [together] [apart] [--jobs 80000] [--rounds 5]`: what an operator's reads of a full queue take, and
  * for how long they hold up another call of the same process. All jobs have failed, which makes them as large as they get.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { join as joinPath } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { parseArgs } from 'node:util'
 import { open, type Peer } from 'conclave'
 import { dashboard } from 'conclave/dashboard'
@@ -79,7 +78,7 @@ async function measure(app: App, read: () => Promise<unknown>): Promise<number[]
 }
 
 for (const { title, isApart } of chosenParts(layouts, positionals)) {
-  const dir = await mkdtemp(joinPath(benchDirectory(), 'conclave-operating-'))
+  const dir = benchDirectory()
   try {
     await using peer = await open({ id: 1, dir, ensemble: 'standalone' })
     await using app = await join(peer, '/shop', { onError: () => undefined })

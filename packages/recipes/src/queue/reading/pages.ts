@@ -1,9 +1,8 @@
 /** Lists the jobs of a queue in the order of their batches' names or in reverse, a page at a time. */
-import { ignoring } from '../../support/error-codes.ts'
 import type { JobBatch } from '../format/job-batch.ts'
-import { isInLane } from '../format/lanes.ts'
 import { formatPlace, type JobPlace } from '../format/layout.ts'
 import type { JobPage, ListedJob } from '../types.ts'
+import { BatchNames, type Order } from './batch-names.ts'
 import { batchesPerRead, readBatches, yieldToEventLoop } from './batches.ts'
 import { listedJobOf, type Reading } from './jobs.ts'
 import type { Selection } from './selection.ts'
@@ -13,14 +12,14 @@ const cursors = { maxCount: 4, maxMs: 60_000 }
 
 export interface PageRequest {
   readonly isSelected: Selection
-  readonly order: 'oldest' | 'newest'
+  readonly order: Order
   readonly after: JobPlace | undefined
   readonly limit: number
 }
 
 /** The sorted names of batches, and the index of the next to read. */
 interface Cursor {
-  readonly names: readonly string[]
+  readonly names: BatchNames
   readonly index: number
 }
 
@@ -64,10 +63,9 @@ export class Pages {
       await reading.session.sync({ signal: reading.signal })
       yield* batchesAt(reading, kept)
       if (order === 'newest') return
-      isWanted = (name) => name > (kept.names.at(-1) ?? '')
+      isWanted = (name) => name > kept.names.latest
     }
-    const names = (await batchNames(reading)).filter(isWanted).sort()
-    yield* batchesAt(reading, { names: order === 'newest' ? names.reverse() : names, index: 0 })
+    yield* batchesAt(reading, { names: await BatchNames.read(reading, order, isWanted), index: 0 })
   }
 
   #keep(key: string, { names, index }: Cursor, nowMs: number): void {
@@ -77,27 +75,19 @@ export class Pages {
   }
 }
 
-function keyOf(order: PageRequest['order'], after: JobPlace | undefined): string {
+function keyOf(order: Order, after: JobPlace | undefined): string {
   return after === undefined ? '' : `${order} ${formatPlace(after)}`
-}
-
-/** Returns the names of all batches, in no order. */
-async function batchNames({ session, layout, signal }: Reading): Promise<string[]> {
-  const childrenOf = async (path: string, read?: 'linearizable'): Promise<readonly string[]> =>
-    (await session.children(path, { read, signal }).catch(ignoring('NO_NODE'))) ?? []
-  const buckets = (await childrenOf(layout.jobs, 'linearizable')).filter((one) => !isInLane(one))
-  return (await Promise.all(buckets.map((one) => childrenOf(`${layout.jobs}/${one}`)))).flat()
 }
 
 async function* batchesAt(
   { session, layout, clock, signal }: Reading,
   { names, index }: Cursor,
 ): AsyncGenerator<Cursor & { readonly batch: JobBatch }> {
-  for (let from = index; from < names.length; from += batchesPerRead) {
+  for (let from = index; ; from += batchesPerRead) {
+    const next = names.slice(from, from + batchesPerRead)
+    if (next.length === 0) return
     if (from > index) await yieldToEventLoop(clock)
-    const some = await readBatches(session, layout, names.slice(from, from + batchesPerRead), {
-      signal,
-    })
+    const some = await readBatches(session, layout, next, { signal })
     for (const [at, batch] of [...some.values()].entries())
       if (batch !== undefined) yield { batch, names, index: from + at }
   }
