@@ -441,8 +441,8 @@ short_binary() {
 }
 
 short_dashboard() {
-  tools chromium:chromium
-  step dashboard 600 npm run suite -- dashboard
+  tools chromium:chromium nginx-light:/usr/sbin/nginx
+  step dashboard 900 npm run suite -- dashboard
 }
 
 # The manual as a site, in Chromium.
