@@ -138,6 +138,17 @@ test("a table that an operator's command has created serves the replicas", async
   expect(await take(replica, true)).toEqual(['hello'])
 })
 
+test('a role that may read the objects can still dump the database', async () => {
+  const [name, reader] = [await newOwner(server), await newOwner(server)]
+  const mailbox = await newMailbox(urlOf(server, name))
+  const rights = `GRANT USAGE ON SCHEMA conclave TO ${reader}; GRANT SELECT ON conclave.objects TO ${reader}`
+  await server.query(rights, name)
+
+  await send(mailbox, 'a')
+
+  expect(await server.run('pg_dump', '-U', reader, name)).toMatch('COPY conclave.objects_mail')
+})
+
 test('a role without rights gets statements that give it them', async () => {
   const [name, reader] = [await newOwner(server), await newOwner(server)]
   await newMailbox(urlOf(server, name))
@@ -146,7 +157,14 @@ test('a role without rights gets statements that give it them', async () => {
   const follow = async (call: Promise<unknown>): Promise<unknown> =>
     server.query(/`(.*)`/.exec(await call.then(String, String))![1]!, name)
 
+  const backends = () =>
+    server.query(`SELECT pid FROM pg_stat_activity WHERE usename = '${reader}'`)
+  await take(mailbox)
+  const before = await backends()
+
   await expect(send(mailbox, 'a')).rejects.toThrow('may not create the table conclave.objects_mail')
+  await take(mailbox)
+  expect(await backends(), 'the connection stays').toEqual(before)
   await follow(send(mailbox, 'a'))
   await send(mailbox, 'b')
   await server.query(`REVOKE SELECT ON conclave.objects_mail FROM ${reader}`, name)

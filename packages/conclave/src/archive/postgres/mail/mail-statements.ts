@@ -23,7 +23,7 @@ export function mailPlaceOf(objects: PostgresTable): PostgresTable {
 export class MailStatements {
   /** The quoted name of the table. */
   readonly name: string
-  /** Returns whether the role has the rights on the table, or NULL if that is missing. */
+  /** Returns whether the role has the rights on the table, or NULL if that is missing, and whether it may create it. */
   readonly check: string
   /** `$1` is the recipient, and `$2` and `$3` are the cursor. */
   readonly take: NamedStatement
@@ -43,7 +43,8 @@ export class MailStatements {
     const size = `pg_total_relation_size('${name}')`
     this.name = name
     this.#objects = `${schema}.${sqlName(objects.table)}`
-    this.check = `SELECT ${['SELECT', 'INSERT', 'DELETE'].map(may).join(' AND ')} AS allowed`
+    this.check = `SELECT ${['SELECT', 'INSERT', 'DELETE'].map(may).join(' AND ')} AS allowed,
+      has_schema_privilege(to_regnamespace('${schema}'), 'CREATE') AS may_create`
     // A restored dump can have rows with ids from the future.
     const text = `SELECT txid_current_snapshot() AS snapshot, string_agg(encode(bytes, 'base64'), ' ' ORDER BY tx) AS letters
       FROM ${name} WHERE ${isUnread} AND tx < txid_snapshot_xmax(txid_current_snapshot())`
@@ -72,16 +73,20 @@ export class MailStatements {
     return { name: `conclave_send_${count}`, text }
   }
 
-  /** The first sender may be an operator's command, so the roles that write the objects get their rights at once. */
+  /**
+   * The first sender may be an operator's command, so the roles that write the objects get their rights at once. Those that only
+   * read them get SELECT, without which their `pg_dump` would fail.
+   */
   create(isLogged: boolean): string {
-    return `DO $$ DECLARE writer text; BEGIN
+    return `DO $$ DECLARE grantee_name text; rights text; BEGIN
       CREATE ${isLogged ? '' : 'UNLOGGED '}TABLE ${this.name} (recipient text COLLATE "C", tx bigint DEFAULT txid_current(),
         sent timestamptz NOT NULL DEFAULT now(), bytes bytea NOT NULL, PRIMARY KEY (recipient, tx));
       ALTER TABLE ${this.name} ALTER bytes SET STORAGE EXTERNAL;
-      FOR writer IN SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END
+      FOR grantee_name, rights IN SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
+          CASE privilege_type WHEN 'INSERT' THEN 'SELECT, INSERT, DELETE, TRUNCATE' ELSE 'SELECT' END
         FROM pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner)))
-        WHERE oid = to_regclass('${this.#objects}') AND privilege_type = 'INSERT'
-      LOOP EXECUTE 'GRANT SELECT, INSERT, DELETE, TRUNCATE ON ${this.name} TO ' || writer; END LOOP;
+        WHERE oid = to_regclass('${this.#objects}') AND privilege_type IN ('SELECT', 'INSERT')
+      LOOP EXECUTE 'GRANT ' || rights || ' ON ${this.name} TO ' || grantee_name; END LOOP;
     END $$`
   }
 }

@@ -79,7 +79,10 @@ export class PostgresMailbox implements Mailbox {
   send(letters: ReadonlyMap<string, Buffer>, isDormant: boolean): Promise<void> {
     this.#yieldsUntilMs = -Infinity
     return this.#within(isDormant, async (call) => {
-      if (!(await this.#hasTable(call))) await this.#createTable(call)
+      const table = await this.#findTable(call)
+      // A statement that fails would end the connection of the commits.
+      if (table === 'forbidden') throw this.#creationDenied
+      if (table === 'missing') await this.#createTable(call)
       const values = [...letters].flatMap(([name, bytes]) => [this.#prefix + name, bytes])
       await this.#query(call, this.#statements.send(letters.size), values)
       for (const { length } of letters.values()) this.#movedBytes += length
@@ -102,7 +105,7 @@ export class PostgresMailbox implements Mailbox {
   }
 
   async #read(call: Call): Promise<readonly Buffer[]> {
-    if (!(await this.#hasTable(call))) return []
+    if ((await this.#findTable(call)) !== 'usable') return []
     // All of this comes first: once the cursor has moved, the letters must be returned.
     await this.#maybeTidy(call)
     if (call.lane === this.#lanes.own) await this.#maybeListen(call)
@@ -114,13 +117,18 @@ export class PostgresMailbox implements Mailbox {
     return letters
   }
 
-  /** Asks the catalog, so that a service with direct links fills no log with errors about a missing table. */
-  async #hasTable(call: Call): Promise<boolean> {
-    if (this.#isUsable) return true
-    const [{ allowed } = {}] = await this.#query(call, this.#statements.check)
+  /** Asks the catalog, so that a service with direct links fills no log with errors. A `forbidden` table is missing, and the role may not create it. */
+  async #findTable(call: Call): Promise<'usable' | 'missing' | 'forbidden'> {
+    if (this.#isUsable) return 'usable'
+    const [{ allowed, may_create: mayCreate } = {}] = await this.#query(
+      call,
+      this.#statements.check,
+    )
     if (allowed === 'f')
       throw new MailboxDenied(`access is denied: let the table's owner run \`${this.#grant}\``)
-    return (this.#isUsable = allowed === 't')
+    this.#isUsable = allowed === 't'
+    if (this.#isUsable) return 'usable'
+    return mayCreate === 'f' ? 'forbidden' : 'missing'
   }
 
   async #createTable(call: Call): Promise<void> {
