@@ -15,13 +15,19 @@ const ofFirewall: Mishap[] = [closeFirewall, closeFirewall, flapFirewall, openFi
 const others: Mishap[] = [cutMailbox, flapMailbox, loseLetters, stopDatabase, replacePod]
 
 export async function routeMishaps(world: World): Promise<'restored'> {
-  const hosting = { hasBell: world.random.chance(0.8), sharesAddress: world.random.chance(0.15) }
+  const podCount = world.pick([2, 2, 2, 3])
+  // Polls are the most expensive part of a run.
+  const hasBell = podCount > 2 || world.random.chance(0.85)
+  const hosting = { hasBell, sharesAddress: world.random.chance(0.15) }
   const routed = new RoutedService(world, hosting)
   const { deployment } = routed
   const locks = contendForLock(deployment.service)
   world.note(JSON.stringify(hosting))
   if (world.random.chance(0.5)) routed.setFirewall('drops all', () => 'drops')
-  await deployment.service.addMany(world.pick([2, 2, 3]))
+  await deployment.service.add()
+  // Replicas that start together probe each other throughout the wait of a first deploy.
+  if (world.random.chance(0.9)) await world.until('a leader', () => world.leader !== undefined)
+  await deployment.service.addMany(podCount - 1)
   await deployment.settle(settleMs)
   for (let count = 0; count < 2; count += 1) {
     await world.pick(ofFirewall)(routed)
