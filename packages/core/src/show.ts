@@ -31,16 +31,20 @@ function textOf(value: unknown, depth: number, isInObject: boolean): string {
     const items = value.slice(0, maxShownLength) as readonly unknown[]
     return `[${items.map((item) => textOf(item, depth + 1, isInObject)).join()}]`
   }
-  // Such an object has no fields to show.
+  // Built-in objects have no fields to show, and would look like `{}`.
   const className = tagOf(value).slice('[object '.length, -1)
   if (className.startsWith('Temporal.')) return `a ${className}`
-  const fields = Object.keys(value)
-    .slice(0, maxShownLength)
-    .map((key) => {
-      // A getter is not called: it could throw.
-      const field: unknown = Object.getOwnPropertyDescriptor(value, key)?.value
-      return `${JSON.stringify(key)}:${secretName.test(key) ? hidden : textOf(field, depth + 1, true)}`
-    })
+  if (className === 'Date') {
+    const text = (value as { readonly toJSON?: () => unknown }).toJSON?.()
+    return typeof text === 'string' ? `the Date ${text}` : 'an invalid Date'
+  }
+  const keys = Object.keys(value)
+  if (className !== 'Object' && keys.length === 0) return `an object of the class ${className}`
+  const fields = keys.slice(0, maxShownLength).map((key) => {
+    // A getter is not called: it could throw.
+    const field: unknown = Object.getOwnPropertyDescriptor(value, key)?.value
+    return `${JSON.stringify(key)}:${secretName.test(key) ? hidden : textOf(field, depth + 1, true)}`
+  })
   return `{${fields.join()}}`
 }
 

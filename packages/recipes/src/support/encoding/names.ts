@@ -3,7 +3,7 @@
  * stays readable.
  */
 import { CoordinationError } from '@conclave/core'
-import { show } from '@conclave/core/internal'
+import { show, showType } from '@conclave/core/internal'
 
 /** Far beyond the default of `limits.maxPathLength`. It bounds the work of encoding a name that is a mistake. */
 const maxNameLength = 65_536
@@ -25,7 +25,7 @@ export function encodeName(name: string, what: string): string {
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   if (typeof name !== 'string' || name.length === 0 || !name.isWellFormed()) {
-    const given = typeof name === 'string' ? show(name) : typeof name
+    const given = typeof name === 'string' ? show(name) : showType(name)
     const message = `the name of ${what} is ${given}: expected a string with at least one character, in valid Unicode`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
