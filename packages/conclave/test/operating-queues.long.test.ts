@@ -184,6 +184,28 @@ test('the dashboard does not remove a job that has left the state in which it wa
   expect((await mails.get('ada'))?.state).toBe('waiting')
 })
 
+test('the dashboard says why Retry all has retried no job', async () => {
+  await using group = await ensemble({ peers: 1 })
+  await using app = await shop(group)
+  const mails = app.queue('mails/out')
+  await mails.add('old', { id: 'ada' })
+  mails.work(({ fatal }) => Promise.reject(fatal('no template')))
+  await group.advance(1_000)
+  await mails.add('new', { id: 'ada', delayMs: 1e9 })
+  const pages = dashboard(group.peer(1), { authorize: () => true, writable: true })
+
+  const response = await pages.fetch(
+    new Request('http://localhost/', {
+      method: 'POST',
+      headers: { 'conclave-dashboard': 'change', host: 'localhost' },
+      body: new URLSearchParams({ action: 'retryAll', znode: path }),
+    }),
+  )
+
+  expect(await response.text()).toContain('newer jobs have their ids')
+  expect(await mails.counts()).toMatchObject({ failed: 1, delayed: 1 })
+})
+
 test('a queue that this release cannot read does not hide the rest of the dashboard', async () => {
   await using group = await ensemble({ peers: 1 })
   await using app = await shop(group)

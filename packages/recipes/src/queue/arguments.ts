@@ -56,6 +56,7 @@ export const jobStates: readonly QueueJobState[] = [
 const maxValueBytes = 512 * 1024
 const maxNameBytes = 200
 const tenYearsMs = 3_653 * 24 * 3_600_000
+const year10000Ms = 253_402_300_800_000
 const bounds = {
   maxBytes: { min: 1_024, max: Number.MAX_SAFE_INTEGER, what: 'a number of bytes' },
   maxRunning: { min: 1, max: 1_000_000, what: 'Infinity, or a number of jobs' },
@@ -174,12 +175,11 @@ function checkRunAt(runAt: unknown, delayMs: unknown): number {
   if (delayMs !== undefined)
     throw badOption('runAt', runAt, 'the job also has delayMs; give only one of them')
   const ms = isPointInTime(runAt) ? epochMsOf(runAt) : NaN
-  if (!Number.isNaN(ms)) return ms
-  throw badOption(
-    'runAt',
-    runAt,
-    'expected a valid Date, a Temporal.Instant or a Temporal.ZonedDateTime',
-  )
+  if (ms < year10000Ms) return ms
+  const advice = Number.isNaN(ms)
+    ? 'expected a valid Date, a Temporal.Instant or a Temporal.ZonedDateTime'
+    : 'expected a time before the year 10000; check that it was made from milliseconds'
+  throw badOption('runAt', runAt, advice)
 }
 
 function checkRate(rate: QueueRate, option: 'rate' | 'perGroup.rate'): QueueRate {

@@ -56,7 +56,7 @@ export interface AddOptions extends AddCall {
   readonly priority?: number | undefined
   /** The time before the job may start, in ms, up to ten years. Default: 0. */
   readonly delayMs?: number | undefined
-  /** The time from which the job may start, by the leader's clock, instead of `delayMs`. It may be in the past. Default: at once. */
+  /** The time from which the job may start, by the leader's clock, instead of `delayMs`. It may be in the past, but not after the year 9999. Default: at once. */
   readonly runAt?: PointInTime | undefined
   /** The retries of this job. With `{ attempts: 1 }` it runs at most once. Default: `retry` of the queue, or else of the worker. */
   readonly retry?: QueueRetryOptions | undefined
@@ -263,16 +263,16 @@ export interface ClearOptions extends Call {
   readonly state: QueueJobState
   /**
    * Removes only the jobs that are at least this old, in ms, up to ten years. The age of a failed or done job counts from
-   * `endedAt`, and that of any other from `addedAt`. Default: 0.
+   * `endedAt`, and that of any other from `addedAt`. An explicit `undefined` is refused. Default: 0.
    */
   readonly olderThanMs?: number | undefined
-  /** Removes only the jobs whose last error is in the group with this `id` of `errors()`. Default: all jobs. */
+  /** Removes only the jobs whose last error is in the group with this `id` of `errors()`. An explicit `undefined` is refused. Default: all jobs. */
   readonly error?: string | undefined
 }
 
 /** Options of `retryAll` of a queue. */
 export interface RetryAllOptions extends Call {
-  /** Retries only the jobs whose error is in the group with this `id` of `errors()`. Default: all failed jobs. */
+  /** Retries only the jobs whose error is in the group with this `id` of `errors()`. An explicit `undefined` is refused. Default: all failed jobs. */
   readonly error?: string | undefined
 }
 
@@ -344,7 +344,10 @@ export interface QueueControl<Data = unknown, Result = unknown> {
    * a job that is waiting, delayed, running or kept has taken its id.
    */
   retry(id: string, call?: Call): Promise<boolean>
-  /** Retries the jobs that are failed now, each once and the oldest first, in several writes. Returns their number. */
+  /**
+   * Retries the jobs that are failed now, each once and the oldest first, in several writes. Skips those whose id is taken, as
+   * `retry` does. Returns the number of retried jobs.
+   */
   retryAll(options?: RetryAllOptions): Promise<number>
   /**
    * Sends a job the value for its `waitFor` of this name, which may come later. The first signal of a name counts, so the call

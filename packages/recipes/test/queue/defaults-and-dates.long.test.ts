@@ -91,6 +91,7 @@ test('a runAt in the past is due at once, behind the jobs that wait already', as
 test.each([
   [{ runAt: new Date(NaN) }, /expected a valid Date/],
   [{ runAt: 1_900_000_000_000 }, /expected a valid Date/],
+  [{ runAt: new Date(1_900_000_000_000 * 1_000) }, /the Date \+062178-.* before the year 10000/],
   [{ runAt: '2030-01-01' }, /expected a valid Date/],
   [{ runAt: new Date(0), delayMs: 0 }, /only one of them/],
 ])('add refuses %o', async (options, message) => {
@@ -98,4 +99,13 @@ test.each([
   const queue = (await memberOf(group)).app.queue('q')
 
   await expect(queue.add(1, options as never)).rejects.toThrow(message)
+})
+
+test("addAll says where a job's option belongs", async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+
+  const adding = queue.addAll([{ data: 1 }], { runAt: new Date(0) } as never)
+
+  await expect(adding).rejects.toThrow('give it to each job, as in [{ data, runAt }]')
 })

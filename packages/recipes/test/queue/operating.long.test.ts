@@ -158,3 +158,20 @@ test('a wrong order, age or error is refused', async () => {
   await expect(queue.clear({ state: 'done', olderThanMs: -1 })).rejects.toThrow(/olderThanMs/)
   await expect(queue.retryAll({ error: 'no user' })).rejects.toThrow(/error .*errors\(\)/)
 })
+
+test('a filter that is undefined does not select all jobs', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue<number>('q')
+  await queue.addAll(numbered(3))
+  const worker = queue.work(({ fatal }) => Promise.reject(fatal('no template')))
+  await group.advance(1_000)
+  await worker.stop()
+  const error = (await queue.errors()).find((one) => one.error.code === 'EBOUNCE')?.id
+  const state = 'failed'
+
+  await expect(queue.clear({ state, error })).rejects.toThrow(/error is undefined/)
+  await expect(queue.clear({ state, olderThanMs: undefined })).rejects.toThrow(/Ms is undefined/)
+  await expect(queue.clear({ state, olderThan: undefined } as never)).rejects.toThrow(/no such/)
+  await expect(queue.retryAll({ error })).rejects.toThrow(/error is undefined/)
+  expect(await queue.clear({ state, signal: undefined })).toBe(3)
+})

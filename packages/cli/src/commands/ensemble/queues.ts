@@ -272,7 +272,7 @@ async function retryAll(invocation: QueuesInvocation, path: string): Promise<und
   const { ensemble, limits, flags } = invocation
   const queue = await controlOf(invocation, path, 'write')
   const count = await whileResponsive(await ensemble.session(), limits, (signal) =>
-    queue.retryAll({ signal, error: flags.error }),
+    queue.retryAll({ signal, ...(flags.error !== undefined && { error: flags.error }) }),
   )
   await writeCount(invocation, path, 'retried', count)
 }
@@ -283,7 +283,12 @@ async function clear(invocation: QueuesInvocation, path: string): Promise<undefi
   const { limits, flags } = invocation
   const olderThanMs = wholeNumber(flags['older-than-ms'], '--older-than-ms')
   const queue = await controlOf(invocation, path, 'write')
-  const options = { ...limits, state, error: flags.error, olderThanMs }
+  const options = {
+    ...limits,
+    state,
+    ...(flags.error !== undefined && { error: flags.error }),
+    ...(olderThanMs !== undefined && { olderThanMs }),
+  }
   await writeCount(invocation, path, 'removed', await queue.clear(options))
 }
 

@@ -85,7 +85,8 @@ export class QueuePages {
       state === 'failed'
         ? 'cannot be retried while a newer job has its id'
         : 'waits for a signal by now'
-    const change = found?.state === state ? 'has been added anew' : `is no longer ${state}`
+    const change =
+      found?.state === state ? 'has been retried or added anew' : `is no longer ${state}`
     const isAsShown = found?.state === state && found.addedAt.getTime() === addedMs
     const message = `${job} ${isAsShown ? obstacle : change}, so nothing was changed.`
     throw new CoordinationError('BAD_ARGUMENT', message)
@@ -124,7 +125,10 @@ export class QueuePages {
 
   async #retryAll(path: string, error: string | undefined): Promise<string> {
     await using session = await this.#tree.open({ readOnly: false, ...call })
-    const count = await (await openQueue(session, path, call)).retryAll({ error })
+    const queue = await openQueue(session, path, call)
+    const count = await queue.retryAll(error === undefined ? {} : { error })
+    if (count === 0)
+      return 'No job is retried: they are no longer failed, or newer jobs have their ids.'
     return `${counted(count, 'job is', 'jobs are')} retried.`
   }
 

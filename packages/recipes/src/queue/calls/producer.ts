@@ -5,6 +5,7 @@ import {
   badSecretOption,
   callKeys,
   checkCallOptions,
+  isOwner,
   isRecord,
   refuseUnknownKeys,
   withCaller,
@@ -141,7 +142,7 @@ export class Producer {
     const added: AddedJob[] = []
     let count = 0
     try {
-      checkCallOptions(call, addAllKeys)
+      checkAddAllCall(call)
       const checked = this.#checkAll(what, jobs)
       const limits = remainingLimits(call, this.#link.state.host.sessions.clock)
       count = checked.length
@@ -163,7 +164,7 @@ export class Producer {
   async #insertAll(tx: SqlTransaction, jobs: readonly NewJob[], call: Call): Promise<AddedJob[]> {
     const what = `addAll() of ${this.#what}`
     try {
-      checkCallOptions(call, addAllKeys)
+      checkAddAllCall(call)
       return await this.#insert(what, tx, this.#checkAll(what, jobs), call)
     } catch (error) {
       throw codeOf(error) === undefined ? error : addAllError(error, [], 0)
@@ -221,4 +222,14 @@ function addAllError(error: unknown, added: readonly AddedJob[], count: number):
   const wrapped = new CoordinationError(codeOf(error) ?? 'ABORTED', message, details)
   // Not enumerable, so that logs omit it.
   return Object.defineProperty(wrapped, 'added', { value: added }) as AddAllError
+}
+
+/** Throws `BAD_OPTION`. To leave out a job's option, the usual advice, would change what the jobs do. */
+function checkAddAllCall(call: unknown): void {
+  if (isRecord(call) && !isOwner(call)) {
+    const key = jobKeys.find((one) => call[one] !== undefined)
+    if (key !== undefined)
+      throw badSecretOption(key, call[key], `give it to each job, as in [{ data, ${key} }]`)
+  }
+  checkCallOptions(call, addAllKeys)
 }

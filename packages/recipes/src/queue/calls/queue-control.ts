@@ -6,8 +6,10 @@ import {
   checkCallOptions,
   flagOption,
   integerOption,
+  refuseUnknownKeys,
   withCaller,
   wordOption,
+  type Bag,
 } from '@conclave/runtime'
 import { orAborted } from '../../support/abort-signals.ts'
 import { remainingLimits } from '../../support/calls/deadline.ts'
@@ -154,10 +156,20 @@ export function readIn<T>(
   return orAborted(reading, signal)
 }
 
+/** Checks the options of a change of many jobs. A filter whose value has gone missing must not select all jobs. */
+function checkBulkOptions(options: unknown, filters: string[], others: string[] = []): Bag {
+  const known = [...others, ...filters, ...callKeys]
+  const given = checkCallOptions(options, known)
+  refuseUnknownKeys(given, known, '', { isStrict: true })
+  const missing = filters.find((key) => key in given && given[key] === undefined)
+  if (missing === undefined) return given
+  throw badOption(missing, undefined, 'expected a value; to select jobs without it, leave it out')
+}
+
 async function clear(link: QueueLink, options: ClearOptions): Promise<number> {
   const { sessions } = link.state.host
   const what = `clear() of ${link.state.what}`
-  const given = checkCallOptions(options, ['state', 'olderThanMs', 'error', ...callKeys])
+  const given = checkBulkOptions(options, ['olderThanMs', 'error'], ['state'])
   if (given['state'] === undefined)
     throw badOption('state', undefined, `expected one of ${jobStates.join(', ')}`)
   const isSelected = selectionOf(given)
@@ -173,7 +185,7 @@ async function clear(link: QueueLink, options: ClearOptions): Promise<number> {
 async function retryAll(link: QueueLink, options: RetryAllOptions = {}): Promise<number> {
   const { sessions } = link.state.host
   const what = `retryAll() of ${link.state.what}`
-  checkCallOptions(options, ['error', ...callKeys])
+  checkBulkOptions(options, ['error'])
   const { error, signal, timeoutMs } = options
   const isSelected = selectionOf({ state: 'failed', error })
   const limits = remainingLimits({ signal, timeoutMs }, sessions.clock)
