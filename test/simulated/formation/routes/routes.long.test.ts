@@ -52,6 +52,23 @@ test('U23: a replica whose address is vacant stays on its detour through an outa
   await routed.untilAllRoutes('database', 6_000)
 })
 
+test('two followers replace a direct link that has fallen silent', async () => {
+  const routed = await pair(undefined)
+  const { world, deployment } = routed
+  await deployment.service.add()
+  await deployment.settle()
+  await world.advance(13_000)
+  const followers = deployment.pods.slice(1)
+
+  routed.setFirewall('between the followers', (...ends) =>
+    ends.every((one) => followers.includes(one)) ? 'drops' : undefined,
+  )
+
+  await world.until('a detour', () => routed.routes.includes('database'), 20_000)
+  await deployment.settle()
+  expect(routed.routes.filter((one) => one === 'database')).toHaveLength(2)
+})
+
 test('a replica of another site stays out, and says why', async () => {
   const routed = await pair('drops')
   routed.siteOf = () => 'laptop'
