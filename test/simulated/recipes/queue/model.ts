@@ -12,6 +12,7 @@ import type { Habit, JobData, Rules } from './world.ts'
 const noticeJumpMs = 60_000
 /** A fault can slow a worker down for this long after its end. */
 const settleMs = 1_000
+const sessionTimeoutMs = 20_000
 /** Timestamps are rounded down to this. */
 const tickMs = 1
 
@@ -245,7 +246,8 @@ export class QueueModel {
   #checkOrder(job: ModelJob, attempt: Attempt): void {
     const { lane, urgent = [] } = job
     const passed = urgent.find((one) => one.attempts.length === 0 && !one.mayBeGone)
-    const isInOrder = passed === undefined || this.#lossCount(job.addedMs) > 0
+    // A lost worker keeps its share of the batches until its session has expired.
+    const isInOrder = passed === undefined || this.#lossCount(job.addedMs - sessionTimeoutMs) > 0
     this.#require(job, isInOrder, `does not start before the more urgent job ${passed?.serial}`)
     if (lane === undefined) return
     this.#require(job, job.isOvertaken !== true, `does not start after a later job of ${lane}`)
