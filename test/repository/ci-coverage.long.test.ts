@@ -13,6 +13,14 @@ const ofRelease = commandsOf('release checks long')
 const commands = [...ofRelease, ...ofLongGroups]
 const files = listFiles()
 
+/** Returns false if a command runs one part or shard of something, and `lines` lack another. */
+function hasAllParts(line: string, lines: readonly string[]): boolean {
+  const number = /(?<=--(?:part|shard) )\d+(?=\/(\d+))/
+  const length = Number(number.exec(line)?.[1] ?? 0)
+  const parts = Array.from({ length }, (_, at) => line.replace(number, String(at + 1)))
+  return parts.every((one) => lines.includes(one))
+}
+
 describe('scripts and programs', () => {
   /** These check nothing, or only call others. */
   const others = /^(api|bench|build|chat|check|fix|manual|prepack|prepare|suite)$/
@@ -58,14 +66,7 @@ describe('scripts and programs', () => {
   })
 
   test('a command that a long group divides runs in all its parts', () => {
-    const missing = ofLongGroups.flatMap((line) => {
-      const count = Number(/--part \d+\/(\d+)/.exec(line)?.[1] ?? 0)
-      return Array.from({ length: count }, (_, at) =>
-        line.replace(/--part \d+/, `--part ${at + 1}`),
-      )
-    })
-
-    expect(missing.filter((line) => !ofLongGroups.includes(line))).toEqual([])
+    expect(ofLongGroups.filter((line) => !hasAllParts(line, ofLongGroups))).toEqual([])
   })
 
   // Importing that file would load the whole product.
@@ -97,11 +98,12 @@ describe('test files', () => {
   ).map(({ projectName, file }) => `${projectName} ${relative(root, file)}`)
   const fileOf = (test: string): string => test.replace(/^\S+ /, '')
 
-  /** Returns the tests that these commands run, apart from those with a shard. */
+  /** Returns the tests that these commands run, apart from those that run only a sample. */
   const testsOf = (lines: string[]): string[] =>
     lines
+      .filter((line) => hasAllParts(line, lines))
       .map(expanded)
-      .filter((line) => line.includes('vitest run') && !line.includes('--shard'))
+      .filter((line) => line.includes('vitest run'))
       .flatMap((line) =>
         all.filter((one) => `${line} `.includes(`--project ${one.split(' ')[0]} `)),
       )
@@ -142,7 +144,7 @@ describe('groups', () => {
 
   test('CONTRIBUTING.md says when to run each long group', () => {
     const page = readText('CONTRIBUTING.md')
-    const groups = listOf('release long')
+    const groups = listOf('release long').map((name) => name.replace(/-\d$/, ''))
 
     expect(groups.filter((group) => !page.includes(`\`${group}\``))).toEqual([])
   })
