@@ -14,6 +14,7 @@ export {
   type JobCondition,
 } from '@conclave/recipes'
 export { fourLetterWords, parseServer, type ServerLine } from '@conclave/zookeeper'
+export { checkMailbox } from './admin/backup/check-mailbox.ts'
 export {
   inspectService,
   type ServiceInfo,

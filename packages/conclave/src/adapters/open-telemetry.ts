@@ -15,7 +15,11 @@ import {
   type MetricDefinition,
   type Metrics,
 } from '../peer/monitoring/metrics.ts'
-import { sessionMetric, sessionValues } from '../admin/metrics/session-metric.ts'
+import {
+  sessionMetrics,
+  sessionValues,
+  type SessionMetric,
+} from '../admin/metrics/session-metric.ts'
 import { checkHostVersion } from '../platform/host-versions.ts'
 import { jobMetrics, jobValues } from './job-metrics.ts'
 import { isApp } from '../options/require-app.ts'
@@ -60,16 +64,15 @@ export async function instrument(
     instrumentJobs(known, meter)
     instrumentGauges(storeGauges, known, meter)
     instrumentGauges(queueGauges, known, meter)
-    if (known.peer === undefined) instrumentSession(known, meter)
+    if (known.peer === undefined)
+      for (const metric of sessionMetrics) instrumentSession(metric, known, meter)
   } else instrumentPeer(known, meter)
 }
 
-function instrumentSession(app: App, meter: Meter): void {
-  const gauge = meter.createObservableGauge(sessionMetric.name, {
-    description: sessionMetric.description,
-  })
+function instrumentSession(metric: SessionMetric, app: App, meter: Meter): void {
+  const gauge = meter.createObservableGauge(metric.name, { description: metric.description })
   const report: BatchObservableCallback = (result) => {
-    const value = sessionValues([app]).get(app.path)
+    const value = sessionValues(metric, [app]).get(app.path)
     if (value === undefined) meter.removeBatchObservableCallback(report, [gauge])
     else result.observe(gauge, value, { 'conclave.group': app.path })
   }

@@ -16,7 +16,7 @@ import {
   type Metrics,
 } from '../peer/monitoring/metrics.ts'
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
-import { sessionMetric, sessionValues } from '../admin/metrics/session-metric.ts'
+import { sessionMetrics, sessionValues } from '../admin/metrics/session-metric.ts'
 import { checkHostVersion } from '../platform/host-versions.ts'
 import { jobMetrics, jobValues } from './job-metrics.ts'
 import { isApp } from '../options/require-app.ts'
@@ -74,10 +74,12 @@ export function register(source: Peer | SharedPeer | App, registry: Registry): v
 
 function addApp(app: App, registry: Registry): void {
   const apps = appsOf(registry).add(app)
-  if (app.peer !== undefined || !lacks(registry, [sessionMetric])) return
-  const values = (): object[] =>
-    Array.from(sessionValues(apps), ([group, value]) => ({ value, labels: { group } }))
-  registry.registerMetric(metricOf(sessionMetric, ['group'], values))
+  if (app.peer !== undefined || !lacks(registry, sessionMetrics)) return
+  for (const metric of sessionMetrics) {
+    const values = (): object[] =>
+      Array.from(sessionValues(metric, apps), ([group, value]) => ({ value, labels: { group } }))
+    registry.registerMetric(metricOf(metric, ['group'], values))
+  }
 }
 
 function peersOf(registry: Registry): RegisteredPeers {

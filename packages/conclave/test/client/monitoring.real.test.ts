@@ -44,6 +44,7 @@ test('the probes and metrics of a client report its session', async () => {
   const [scope] = (await reader.collect()).resourceMetrics.scopeMetrics
   expect(scope?.metrics).toMatchObject([
     { descriptor: { name: 'conclave.session.connected' }, dataPoints: [{ value: 1 }] },
+    { descriptor: { name: 'conclave.session.indirect' }, dataPoints: [{ value: 0 }] },
   ])
   await app.close()
   expect(await statuses()).toEqual([200, 503, 404])

@@ -4,7 +4,7 @@ import type { ServiceReplica } from 'conclave/internal'
 import type { Limits } from '../../frame/command.ts'
 import { serviceStates } from '../ensemble/service-status.ts'
 import { addressesIn } from '../ensemble/words.ts'
-import { roundTripTo } from './ensemble.ts'
+import { indirectRoute, roundTripTo } from './ensemble.ts'
 import { atMost, type Finding } from './finding.ts'
 
 const maxAgeMs = 60_000
@@ -28,24 +28,33 @@ export async function serviceFindings(url: string, limits: Limits): Promise<read
   const { inspectService } = await import('conclave/internal')
   const { state, replicas } = await inspectService(url, { signal: limits.signal })
   const members = replicas.filter(({ role }) => role !== 'waiting')
+  const ways = members.map((one) => wayTo(one, state === 'running' ? url : undefined, limits))
   return [
     ...access,
     failures('silent service', state === 'silent' ? serviceStates.silent : undefined),
-    ...(await Promise.all(members.map((one) => wayTo(one, limits)))).flat(),
+    ...(await Promise.all(ways)).flat(),
   ]
 }
 
-/** Measures the first address of the replica that answers. */
+/** Measures the first address of the replica that answers. If none does, tries its mailbox at `url`. */
 async function wayTo(
-  { addresses }: ServiceReplica,
-  { timeoutMs }: Limits,
+  { directoryId, addresses }: ServiceReplica,
+  url: string | undefined,
+  limits: Limits,
 ): Promise<readonly Finding[]> {
   const tried = await Promise.all(
-    addresses.flatMap(addressesIn).map((one) => roundTripTo(one, timeoutMs)),
+    addresses.flatMap(addressesIn).map((one) => roundTripTo(one, limits.timeoutMs)),
   )
   const reached = tried.find(({ value }) => value !== null)
   if (reached !== undefined) return [reached]
-  const remedy = `nothing answers at ${addresses.join(', ')}: allow that TCP port between the replicas, and run this command on one of them`
+  const { checkMailbox } = await import('conclave/internal')
+  const mailbox = url === undefined ? undefined : await checkMailbox(url, directoryId, limits)
+  const at = addresses.join(', ')
+  if (mailbox !== undefined && mailbox.failure === undefined)
+    return [indirectRoute(at), failures('refusals of this site', mailbox.whyGuest)]
+  const detour =
+    mailbox?.failure && `. The route through the database fails too: ${mailbox.failure}`
+  const remedy = `nothing answers at ${at}: allow that TCP port between the replicas, and run this command on one of them${detour ?? ''}`
   return tried.slice(0, 1).map((one) => ({ ...one, remedy }))
 }
 

@@ -7,6 +7,7 @@ import { exitCodes } from '../../frame/exit-codes.ts'
 import { explanationOf } from '../../frame/explanation.ts'
 import { coloured, verdict } from '../../frame/screen.ts'
 import { jsonLine, onOneLine, tableOf } from '../../text/printable.ts'
+import { indirectPeersOf } from '../ensemble/ensemble-facts.ts'
 import { sourceOf } from '../ensemble/ensemble-source.ts'
 import { PeerSource } from '../ensemble/peer-source.ts'
 import { addressesIn, addressText, type Address } from '../ensemble/words.ts'
@@ -17,6 +18,7 @@ import {
   forbiddenWrites,
   noWrites,
   roundTripTo,
+  routeFindings,
   voterFindings,
   writeFindings,
 } from './ensemble.ts'
@@ -39,6 +41,7 @@ export const doctor = defineCommand({
   details: `With --dir, it measures the machine of that peer, which runs or not, and the way to the other members. With --to, it
 measures the way to the servers. If a quorum answers, it also writes to a znode /conclave-doctor-…, and deletes it.
 With discovery, it checks that lookups work, and that there is no second ensemble.
+It warns of a replica that is reached only through the database, and says why that one would refuse this site.
 It warns if other machines can use the port for clients without credentials.
 The exit code is 1 if a line says FAIL. To read all data of a stopped peer, use conclave check.`,
   examples: [
@@ -90,11 +93,12 @@ async function findingsOf(invocation: Invocation): Promise<readonly Finding[]> {
   const findings = [
     ...discoveryFindings(isRunning ? await source.alarms() : undefined),
     ...voterFindings(facts),
+    ...routeFindings(facts),
     ...accessFindings(facts),
     ...uploadFindings(facts?.backup),
     ...(await processFindings(isRunning ? directory : undefined, limits)),
     ...(await diskFindings(directory.dir)),
-    ...(await roundTrips(await otherMembers(directory, limits), limits)),
+    ...(await roundTrips(await otherMembers(directory, indirectPeersOf(facts), limits), limits)),
   ]
   return isRunning ? [...findings, ...(await writesOf(invocation))] : findings
 }
@@ -116,6 +120,7 @@ async function serverFindings(invocation: Invocation): Promise<readonly Finding[
   return [
     ...discoveryFindings(await source.alarms()),
     ...voterFindings(facts),
+    ...routeFindings(facts),
     ...accessFindings(facts),
     ...findings,
     ...(await roundTrips(others, limits)),
@@ -131,11 +136,17 @@ function roundTrips(
   return Promise.all(addresses.map((address) => roundTripTo(address, timeoutMs)))
 }
 
-/** Returns the addresses of the other members, as the peer in `--dir` knows them. */
-async function otherMembers(directory: PeerDirectory, limits: Limits): Promise<readonly Address[]> {
+/** Returns the addresses of the other members, as the peer in `--dir` knows them, except for the `skipped` ones. */
+async function otherMembers(
+  directory: PeerDirectory,
+  skipped: readonly number[],
+  limits: Limits,
+): Promise<readonly Address[]> {
   try {
     const { ownId, members } = await new PeerSource(directory, limits).members()
-    return members.filter(({ id }) => id !== ownId).flatMap(({ address }) => addressesIn(address))
+    return members
+      .filter(({ id }) => id !== ownId && !skipped.includes(id))
+      .flatMap(({ address }) => addressesIn(address))
   } catch (error) {
     // The directory has no peer data yet.
     if (codeOf(error) === 'DIR_FOREIGN') return []

@@ -1,6 +1,6 @@
 /**
- * The ensemble checks of `conclave doctor`: discovery, voters, unprotected ports, round trips, write latency and
- * clock skew.
+ * The ensemble checks of `conclave doctor`: discovery, voters, routes, unprotected ports, round trips, write latency
+ * and clock skew.
  */
 import { voterFindingsOf } from 'conclave/internal-text'
 import type { Session } from 'conclave'
@@ -11,11 +11,13 @@ import { nowMs, wallMs } from '../../frame/clock.ts'
 import type { Limits } from '../../frame/command.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
 import {
+  indirectPeersOf,
   splitBrainText,
   usesDiscovery,
   type Alarms,
   type EnsembleFacts,
 } from '../ensemble/ensemble-facts.ts'
+import { listedMembers } from '../ensemble/peer-source.ts'
 import { addressText, type Address } from '../ensemble/words.ts'
 import { atMost, tenths, unmeasured, type Finding } from './finding.ts'
 
@@ -44,6 +46,20 @@ export function discoveryFindings(alarms: Alarms | undefined): readonly Finding[
 export function voterFindings(facts: EnsembleFacts | undefined): readonly Finding[] {
   if (!usesDiscovery(facts)) return []
   return voterFindingsOf(facts).map(({ name, count, text }) => warning(name, count, text))
+}
+
+/** Warns of the links that pass through the database. */
+export function routeFindings(facts: EnsembleFacts | undefined): readonly Finding[] {
+  const ids = indirectPeersOf(facts)
+  return listedMembers(facts?.members ?? [])
+    .filter(({ id }) => ids.includes(id))
+    .map(({ address }) => indirectRoute(address))
+}
+
+/** This is no failure, because many platforms allow no other route. */
+export function indirectRoute(addresses: string): Finding {
+  const remedy = `nothing answers at ${addresses}, so that replica is reached through the database. That is slower, and held locks end 8 s into an outage of the database. If your platform allows it, open that TCP port`
+  return warning('routes through the database', 1, remedy)
 }
 
 /** Warns if other machines can connect without credentials. This is not a failure, as the network may be trusted. */

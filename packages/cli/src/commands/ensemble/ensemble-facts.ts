@@ -18,6 +18,7 @@ export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {
       | 'ensembleId'
       | 'failuresTolerated'
       | 'missingVoters'
+      | 'peers'
       | 'pair'
       | 'failoverFailure'
       | 'waitsFor'
@@ -65,6 +66,11 @@ export function noteWarnings(screen: Screen, alarms: Alarms | undefined): void {
   for (const warning of warningsIn(alarms)) screen.note(`warning: ${onOneLine(warning)}`)
 }
 
+/** Returns the ids of the peers whose link to the asked one passes through the database. */
+export function indirectPeersOf(facts: EnsembleFacts | undefined): readonly number[] {
+  return facts?.peers?.flatMap(({ id, route }) => (route === 'database' ? id : [])) ?? []
+}
+
 /** Returns the fields for `--json`, omitting those that the peer did not report. */
 export function factsJson(facts: EnsembleFacts | undefined): object {
   const { ensembleId, failuresTolerated, waitsFor, discoveryFailure, changes, otherEnsembles } =
@@ -75,6 +81,7 @@ export function factsJson(facts: EnsembleFacts | undefined): object {
         otherEnsembles,
         discoveryFailure,
         missingVoters: facts.missingVoters,
+        indirectPeers: indirectPeersOf(facts),
         pair: facts.pair,
         failoverFailure: facts.failoverFailure,
       }
@@ -98,6 +105,7 @@ export function factsText(facts: EnsembleFacts | undefined): string {
     ['ensemble', ensembleId === 0 ? 'none yet' : String(ensembleId)],
     ['failures tolerated', String(failuresTolerated)],
     ...voterRows(facts),
+    ...indirectPeersOf(facts).map((id) => [`link to peer ${String(id)}`, 'through the database']),
     ...(waitsFor === undefined ? [] : [['not ready', waitsFor]]),
     ...warningsIn(facts).map((warning) => ['warning', warning]),
   ]

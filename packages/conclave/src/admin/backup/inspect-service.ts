@@ -10,6 +10,8 @@ import { usingArchive } from './using-archive.ts'
 export interface ServiceReplica {
   /** A `waiting` replica has registered, and is no member. The entry of one that has crashed stays for some minutes. */
   readonly role: 'leader' | 'member' | 'waiting'
+  /** Names its directory, and its mailbox in a database. */
+  readonly directoryId: string
   /** As `'host:port'`. One of them has to work. */
   readonly addresses: readonly string[]
   /** The name of its machine or pod, if it has published that. */
@@ -86,8 +88,8 @@ async function watchHead(
 }
 
 function replicaOf(
-  { addresses, hostname }: Registration,
+  { directoryId, addresses, hostname }: Registration,
   role: ServiceReplica['role'],
 ): ServiceReplica {
-  return { role, addresses: addresses.map(formatAddress), hostname }
+  return { role, directoryId, addresses: addresses.map(formatAddress), hostname }
 }

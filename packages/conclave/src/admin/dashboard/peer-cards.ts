@@ -42,6 +42,7 @@ function peerCard(member: PeerMember, status: Status, processes: readonly string
       ${host === undefined ? 'standalone' : `${host}:${port ?? ''}`}${placeOf(member, role)}
     </p>
     ${report?.hostname !== undefined && html`<p class="dim">on ${report.hostname}</p>`}
+    ${report?.route === 'database' && html`<p class="dim">linked through the database, which is slower</p>`}
     ${processes.length > 0 && html`<p class="dim">serves ${processLinks(processes)}</p>`}
     <p class="dim">${report?.linked === true && factsOf(report)}</p>
     ${isLeader && backup !== undefined && html`<p class="dim">${describeBackup(backup, id === ownId)}</p>`}

@@ -1,4 +1,4 @@
-/** The probes and the metric of an app without a peer. As with a peer, a later outage of the ensemble fails no probe. */
+/** The probes and the metrics of an app without a peer. As with a peer, a later outage of the ensemble fails no probe. */
 import { messageOf } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
 import { prometheusType } from '../metrics/prometheus-text.ts'

@@ -147,6 +147,12 @@ const ofEnsemble: readonly ReadMetric[] = [
     ({ status }) => status.missingVoters?.length ?? 0,
   ),
   gauge(
+    'conclave.indirect_links',
+    '{link}',
+    'Links of this peer that pass through the database.',
+    ({ status }) => status.peers.filter(({ route }) => route === 'database').length,
+  ),
+  gauge(
     'conclave.zxid.applied',
     '',
     'Position of the last applied txn. In one epoch, the difference between peers is the number of txns.',
