@@ -7,7 +7,7 @@ readonly computing_groups=(
 )
 readonly lone_groups=(all-tests)
 readonly waiting_groups=(
-  postgres outages losses pair queue reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
+  postgres outages losses pair tunnel queue reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
   all-installs all-released all-faults soak memory hardened stores hosts clouds all-clients examples dashboard binary site
 )
 # A long form takes at most an hour, and a short one ten minutes, or it has parts that do. Each part passes or fails on its own.
@@ -209,6 +209,17 @@ long_pair() {
   suite 1500 CLOUD=postgres locks
   suite $((hour * 3 / 4)) pair --repeat 3
   suite $((hour / 4)) CLOUD=postgres pair rollouts-kill-{old,new}{,-of-3}
+}
+
+# Two replicas and a client that reach only their database, directly and through PgBouncer.
+short_tunnel() {
+  for_fleets
+  suite 900 tunnel --short $(pick 1 rollouts-{postgres,pgbouncer}) $(pick 2 {kills,failover,outage}-{postgres,pgbouncer})
+}
+
+long_tunnel() {
+  for_fleets
+  suite $hour tunnel
 }
 
 # A work queue under faults, and full in a small container.

@@ -49,6 +49,7 @@ await runNamed('suite', {
   locks: ['test/system/acceptance/locks/run.ts', 'the lock table under faults, and its switch'],
   queue: ['test/system/acceptance/queue/run.ts', 'a work queue under faults, and at its limit'],
   pair: ['test/system/acceptance/pair/run.ts', 'two replicas under faults and in upgrades'],
+  tunnel: ['test/system/acceptance/tunnel/run.ts', 'processes that reach only their database'],
   reads: ['test/system/acceptance/reads/run.ts', 'default reads of a map under faults'],
   cache: ['test/system/acceptance/direct-maps/run.ts', 'a direct map under faults and rollouts'],
   outages: ['test/system/acceptance/outages/run.ts', 'a shared storage that is down, slow or full'],

@@ -3,6 +3,7 @@ import { startPostgres, type PostgresServer } from '../../../support/postgres/po
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import type { Fleet } from './fleet.ts'
 import { endConnections, role } from './storage/database.ts'
+import { Relay } from './storage/relay.ts'
 import { bucketName } from './storage/vendor.ts'
 
 interface Prepared {
@@ -17,6 +18,12 @@ export type DatabaseEvent = (postgres: PostgresServer, fleet: Fleet) => Prepared
 /** Both outlast the leader's lease, and the timeout of a session after that. */
 const exhaustedMs = 25_000
 const failoverMs = 30_000
+
+/** The standby gets the port of the stopped primary, so a pooler finds it too. */
+async function promote(standby: PostgresServer, primary: PostgresServer): Promise<void> {
+  await standby.query('SELECT pg_promote()')
+  await new Relay(standby.address).listen('127.0.0.1', primary.port)
+}
 
 const restart: DatabaseEvent = (postgres) => ({
   keepsUpToMs: Infinity,
@@ -37,8 +44,7 @@ const promotion: DatabaseEvent = async (postgres, fleet) => {
     keepsUpToMs,
     async happen() {
       await postgres.stop('SIGQUIT')
-      await standby.query('SELECT pg_promote()')
-      fleet.relay.serverPort = standby.port
+      await promote(standby, postgres)
     },
   }
 }
@@ -59,8 +65,7 @@ const failover: DatabaseEvent = async (postgres, fleet) => {
     async happen() {
       await postgres.stop('SIGQUIT')
       await sleep(failoverMs)
-      await standby.query('SELECT pg_promote()')
-      fleet.relay.serverPort = standby.port
+      await promote(standby, postgres)
     },
   }
 }

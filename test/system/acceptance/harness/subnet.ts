@@ -5,8 +5,11 @@
 import { spawnSync } from 'node:child_process'
 import { ip } from '../../faults/namespaces.ts'
 
-/** `several-interfaces` is IPv4, with three useless interfaces before the one that works. */
-export type Layout = 'ipv4' | 'ipv6' | 'several-interfaces'
+/**
+ * `several-interfaces` is IPv4, with three useless interfaces before the one that works. `isolated` is IPv4 in which a machine
+ * reaches only the gateway.
+ */
+export type Layout = 'ipv4' | 'ipv6' | 'several-interfaces' | 'isolated'
 
 const insideVariable = 'ACCEPTANCE_IS_ISOLATED'
 let subnetCount = 0
@@ -90,7 +93,10 @@ export class Subnet {
   }
 
   reconnect(id: number): void {
-    ip('link', 'set', this.#nameOf(id), 'master', this.#bridge, 'up')
+    const name = this.#nameOf(id)
+    ip('link', 'set', name, 'master', this.#bridge, 'up')
+    if (this.#layout === 'isolated')
+      ip('link', 'set', name, 'type', 'bridge_slave', 'isolated', 'on')
   }
 
   #nameOf(id: number): string {

@@ -19,8 +19,8 @@ export class Relay {
   }
 
   /** Returns the endpoint. The relay keeps no process alive. */
-  async listen(host = '127.0.0.1'): Promise<string> {
-    await once(this.#listener.listen(0, host), 'listening')
+  async listen(host = '127.0.0.1', port = 0): Promise<string> {
+    await once(this.#listener.listen(port, host), 'listening')
     return `http://${isIPv6(host) ? `[${host}]` : host}:${(this.#listener.address() as AddressInfo).port}`
   }
 
