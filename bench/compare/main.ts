@@ -27,6 +27,7 @@ import { stub } from './systems/stub.ts'
 import { MissingProgram, type System } from './systems/system.ts'
 import { headOf, textOf } from './report/table.ts'
 import { findZooKeeper } from './systems/zookeeper.ts'
+import { compareTunnel, tunnelLines } from './tunnel/compare-tunnel.ts'
 import { modelThreeZones } from './zones/three-zones.ts'
 
 /** Returns the systems that can be started here, and says why one is left out. */
@@ -104,6 +105,7 @@ for (const [kind, lines, measure] of [
   ['queues', queueLines, compareQueues],
   ['groups', groupLines, compareGroups],
   ['steps', stepLines, compareSteps],
+  ['tunnel', tunnelLines, compareTunnel],
   ['scale', scaleLines, compareScale],
   ['requests', groups.flatMap((group) => group.lines), compare],
 ] as const) {

@@ -8,6 +8,7 @@ import { queueLines } from './queue/queue-lines.ts'
 import { recipeLines } from './recipes/recipe-lines.ts'
 import { scaleLines } from './scale/compare-scale.ts'
 import { stepLines } from './steps/compare-steps.ts'
+import { tunnelLines } from './tunnel/compare-tunnel.ts'
 
 export interface CompareOptions extends LineOptions {
   /** The lines to measure. With `from`, there may be none. */
@@ -34,12 +35,17 @@ const ofRecipes = recipeLines.map(({ name }) => name)
 const lines = [
   ...ofRecipes.map((name) => ({ name, isSlow: false })),
   ...memoryLines.map(({ name }) => ({ name, isSlow: name !== 'memory' })),
-  ...[...backlogLines, ...queueLines, ...groupLines, ...stepLines, ...scaleLines].map(
-    ({ name }) => ({
-      name,
-      isSlow: true,
-    }),
-  ),
+  ...[
+    ...backlogLines,
+    ...queueLines,
+    ...groupLines,
+    ...stepLines,
+    ...tunnelLines,
+    ...scaleLines,
+  ].map(({ name }) => ({
+    name,
+    isSlow: true,
+  })),
   ...groups.flatMap(({ lines, isSlow }) => lines.map(({ name }) => ({ name, isSlow }))),
 ]
 const sets: Record<string, string[]> = {
@@ -47,6 +53,7 @@ const sets: Record<string, string[]> = {
   queue: queueLines.map(({ name }) => name),
   groups: groupLines.map(({ name }) => name),
   steps: stepLines.map(({ name }) => name),
+  tunnel: tunnelLines.map(({ name }) => name),
 }
 
 /** Throws if the command line is wrong. */
@@ -80,7 +87,7 @@ export function compareOptions(): CompareOptions {
   const unknown = named.filter((name) => !known.includes(name))
   if (unknown.length > 0) {
     throw new Error(
-      `unknown line ${unknown.join(', ')}; use recipes, queue, groups, steps, or one of ${known.join(', ')}`,
+      `unknown line ${unknown.join(', ')}; use ${Object.keys(sets).join(', ')}, or one of ${known.join(', ')}`,
     )
   }
   const usual = lines.filter(({ isSlow }) => !isSlow).map(({ name }) => name)

@@ -1,6 +1,7 @@
 /** The lines `queue-…`: `app.queue` on two replicas with PostgreSQL, beside BullMQ on a Redis. Both sync every write. */
 import { createRequire } from 'node:module'
 import type { ReplicaOptions } from 'conclave'
+import type { Member } from '../../../test/support/processes/ensemble.ts'
 import { benchLaunch, startScript } from '../../processes.ts'
 import type { CompareOptions } from '../options.ts'
 import { describeMachine } from '../report/machine.ts'
@@ -35,11 +36,14 @@ export async function startConclave(endings: Endings): Promise<QueueSystem & { d
     joining,
     endings,
   )
+  return { ...queueSystemOf(pair), database }
+}
+
+export function queueSystemOf(pair: readonly Member<QueueRequest<ReplicaOptions>>[]): QueueSystem {
   return {
     about: `Conclave on Node.js ${process.versions.node}, two replicas on PostgreSQL with fsync`,
     processes: [pair[0] as QueueProcess, pair[1] as QueueProcess],
     holderPids: pair.map((one) => one.process.pid),
-    database,
   }
 }
 
@@ -73,7 +77,7 @@ async function withSystems(
   }
 }
 
-async function inNewQueue(
+export async function inNewQueue(
   system: QueueSystem,
   measure: QueueLine['measure'],
   seconds: number,

@@ -16,6 +16,7 @@ export function writeDocuments({
   queues,
   groups,
   steps,
+  tunnel,
   scale,
   memory,
   zones,
@@ -30,6 +31,8 @@ export function writeDocuments({
   if (queues !== undefined) replaceTable('<!-- Written by bench compare: queues -->\n\n', queues)
   if (groups !== undefined) replaceTable('<!-- Written by bench compare: groups -->\n\n', groups)
   if (steps !== undefined) replaceTable('<!-- Written by bench compare: steps -->\n\n', steps)
+  if (tunnel !== undefined)
+    replaceTable('<!-- Written by bench compare: tunnel -->\n\n', tunnel, figures)
   if (scale !== undefined)
     replaceTable('<!-- Written by bench compare: scale -->\n\n', scale, figures)
   if (memory !== undefined) replaceTable('<!-- Written by bench compare: memory -->\n\n', memory)
