@@ -38,6 +38,8 @@ export interface GroupFacts {
   readonly hasSeveralWorkers: boolean
   /** Returns true if a worker may have been lost with its claims since then. */
   readonly wasLost: (sinceMs: number) => boolean
+  /** Returns true if a lost worker may have had a share of the lanes since then. */
+  readonly mayShareWithLost: (sinceMs: number) => boolean
   /** Returns true if a worker may have stalled since then. */
   readonly hasStalled: (sinceMs: number) => boolean
 }
@@ -94,12 +96,14 @@ export class GroupModel {
   }
 
   #checkTurn(job: GroupedJob, startMs: number): void {
-    const { run, hasSeveralWorkers, wasLost, hasStalled } = this.#facts
+    const { run, hasSeveralWorkers, wasLost, mayShareWithLost, hasStalled } = this.#facts
     const { last, startsMs = [] } = this.#backlogs.get(job) ?? {}
     if (last === undefined || last.attempts.length > 0 || last.mayBeGone) return
     startsMs.push(startMs)
-    const fromMs = hasSeveralWorkers ? startsMs[0]! + stealMs : -Infinity
-    const count = startsMs.filter((ms) => ms >= fromMs).length
+    const mayBeForeign = hasSeveralWorkers || mayShareWithLost(last.addedMs)
+    // The first claims can be planned while the watch has reported only a part of the call's jobs.
+    const fromMs = startsMs[0]! + (mayBeForeign ? stealMs : 0)
+    const count = startsMs.filter((ms) => ms > fromMs).length
     const mayBeHeld = wasLost(last.addedMs) || (hasSeveralWorkers && hasStalled(last.addedMs))
     run.require(
       count <= maxOvertakingCount || mayBeHeld || last.mayBeRewound === true,

@@ -94,6 +94,7 @@ export class QueueModel {
       rules: rules.groups,
       hasSeveralWorkers: rules.workerCount > 1,
       wasLost: (sinceMs) => this.#lossCount(sinceMs) > 0,
+      mayShareWithLost: (sinceMs) => this.#mayShareWithLost(sinceMs),
       hasStalled: (sinceMs) => mayBlock || run.calmMs() < run.elapsedMs() - sinceMs + settleMs,
     })
   }
@@ -246,8 +247,7 @@ export class QueueModel {
   #checkOrder(job: ModelJob, attempt: Attempt): void {
     const { lane, urgent = [] } = job
     const passed = urgent.find((one) => one.attempts.length === 0 && !one.mayBeGone)
-    // A lost worker keeps its share of the batches until its session has expired.
-    const isInOrder = passed === undefined || this.#lossCount(job.addedMs - sessionTimeoutMs) > 0
+    const isInOrder = passed === undefined || this.#mayShareWithLost(job.addedMs)
     this.#require(job, isInOrder, `does not start before the more urgent job ${passed?.serial}`)
     if (lane === undefined) return
     this.#require(job, job.isOvertaken !== true, `does not start after a later job of ${lane}`)
@@ -290,6 +290,11 @@ export class QueueModel {
 
   #lossCount(sinceMs: number): number {
     return this.#lossesMs.filter((ms) => ms >= sinceMs).length
+  }
+
+  /** A lost worker keeps its share of the jobs until its session has expired. */
+  #mayShareWithLost(sinceMs: number): boolean {
+    return this.#lossCount(sinceMs - sessionTimeoutMs) > 0
   }
 
   #budgetsOf({ options }: ModelJob): { attempts: number; crashes: number } {
