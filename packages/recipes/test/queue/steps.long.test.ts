@@ -252,7 +252,10 @@ const wait = { timeoutMs: 1 }
 const many = (count: number, call: (name: string) => Promise<unknown>) =>
   Promise.all(range(count).map((at) => call(`s${at}`)))
 /** The caller's async context does not show this lock. */
-const acquireInHelper = (app: App) => Promise.resolve().then(() => app.acquire('l'))
+async function withHiddenLock<T>(app: App, fn: () => Promise<T>): Promise<T> {
+  const lock = await Promise.resolve().then(() => app.acquire('l'))
+  return fn().finally(() => lock.release())
+}
 const mistakes: Record<string, (job: QueueJob, app: App) => Promise<unknown>> = {
   'step "a" was called twice': (job) => many(2, () => job.step('a', () => 1)),
   'the name for sleep() is a number': (job) => job.sleep(5 as never, 5),
@@ -267,10 +270,8 @@ const mistakes: Record<string, (job: QueueJob, app: App) => Promise<unknown>> = 
     const lock = await app.acquire('l')
     await job.sleep('a', 1).finally(() => lock.release())
   },
-  'sleep "a" would suspend the job while it has lock l': async (job, app) => {
-    await using _lock = await acquireInHelper(app)
-    await job.sleep('a', dayMs)
-  },
+  'sleep "a" would suspend the job while it has lock l': (job, app) =>
+    withHiddenLock(app, () => job.sleep('a', dayMs)),
   'went on after waitFor "a"': async (job, app) => {
     const ask = async () => {
       for (const key of ['x', 'y', 'z']) await app.map('m').set(key, 1)
@@ -319,8 +320,9 @@ test.each(['calls a step', 'calls a step with a lock', 'returns'])(
       async (job) => {
         void job.waitFor('a', { timeoutMs: dayMs })
         await group.clock.sleep(100)
-        await using _lock = then.endsWith('lock') ? await acquireInHelper(app) : undefined
-        if (then !== 'returns') await job.step('b', () => 1)
+        const step = () => job.step('b', () => 1)
+        if (then === 'calls a step') await step()
+        else if (then !== 'returns') await withHiddenLock(app, step)
       },
       { onFailed: (_, error) => failures.push(error.message) },
     )
@@ -339,11 +341,8 @@ test('a sleep may follow a lock that is released or expires, or run beside a ste
   const { app, errors } = await memberOf(group)
   const queue = app.queue('q')
   queue.work(async (job) => {
-    await job.step('expiring', async () => void (await app.acquire('other', { ttlMs: dayMs })))
-    const locked = async () => {
-      await using _lock = await acquireInHelper(app)
-      await group.clock.sleep(100)
-    }
+    await job.step('expiring', () => app.acquire('other', { ttlMs: dayMs }).then(Boolean))
+    const locked = () => withHiddenLock(app, () => group.clock.sleep(100))
     await Promise.all([job.step('locked', locked), job.sleep('a', 500)])
     return 'done'
   })
@@ -357,11 +356,11 @@ test('a worker that stops between two steps lets their function release the lock
   await using group = await ensemble({ peers: 1 })
   const { app, errors } = await memberOf(group)
   const queue = app.queue('q')
-  const fn = async (job: QueueJob) => {
-    await using _lock = await acquireInHelper(app)
-    await job.step('a', () => group.clock.sleep(200))
-    return await job.step('b', () => 'done')
-  }
+  const fn = (job: QueueJob) =>
+    withHiddenLock(app, async () => {
+      await job.step('a', () => group.clock.sleep(200))
+      return job.step('b', () => 'done')
+    })
   const worker = queue.work(fn)
   const result = queue.run(1)
   await group.advance(100)

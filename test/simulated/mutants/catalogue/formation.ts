@@ -100,7 +100,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/formation/discovery/discovered-peers.ts',
-        from: 'if (Math.abs(listedMs - last.askedMs) > sightingMs) return',
+        from: 'if (!isListed) return',
         to: 'if (listedMs === -Infinity) return',
       },
     ],

@@ -23,7 +23,7 @@ export class BatchNames {
   readonly #merged: string[] = []
   readonly #buckets: Heap<Bucket>
 
-  private constructor(order: Order) {
+  constructor(order: Order) {
     this.#order = order
     const next = ({ names }: Bucket): string => names[names.length - 1] as string
     this.#buckets = new Heap<Bucket>(
