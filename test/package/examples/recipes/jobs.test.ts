@@ -30,3 +30,21 @@ test('a job is run by hand, succeeds at its second attempt, and finishes before 
   expect(next).toEqual(new Date('2023-11-14T22:15:00Z'))
   expect(failures).toMatchObject([{ isManual: true, error: { message: 'no paper' } }])
 })
+
+test('a process runs and inspects a job that another has scheduled', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const joined = () => join(group.peer(1), '/shop', { clock: group.clock })
+  const [worker, app] = [await joined(), await joined()]
+  let runCount = 0
+  worker.schedule('invoices', '15 23 * * *', () => (runCount += 1))
+  await group.advance(1_000)
+
+  const invoices = app.job('invoices')
+  await invoices.runNow()
+  const last = await invoices.lastRun()
+
+  await group.advance(1_000)
+  expect(runCount).toBe(1)
+  expect(last?.state).not.toBe('failed')
+  expect(await invoices.lastRun()).toMatchObject({ state: 'done', isManual: true })
+})

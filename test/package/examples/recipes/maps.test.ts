@@ -31,10 +31,10 @@ test('a page is rendered once, and then comes from a direct map', async () => {
   const pages = app.map<string>('pages', { direct: true, ttlMs: 600_000 })
 
   const page = await pages.getOrSet(path, () => render(path))
-  expect([page, await pages.getOrSet(path, () => render(path))]).toEqual(['/home 1', '/home 1'])
   await pages.delete(path) // after the page has changed
 
-  expect(await pages.getOrSet(path, () => render(path))).toBe('/home 2')
+  const load = (): Promise<string> => pages.getOrSet(path, () => render(path))
+  expect([page, await load(), await load()]).toEqual(['/home 1', '/home 2', '/home 2'])
 })
 
 test('Keyv stores in a map', async () => {

@@ -1,7 +1,7 @@
 /** The examples of docs/recipes/queues.md, and the README's second one. */
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 
 interface Mail {
   readonly to: string
@@ -86,22 +86,42 @@ test('run returns the result of a job', async () => {
   expect(count).toBe(7)
 })
 
-test('failed jobs are listed, and run again after retry', async () => {
+test('the jobs of one error are retried, and old failures are cleared', async () => {
   await using group = await ensemble({ peers: 1 })
   const mails = (await joinOne(group)).queue<Mail>('mails')
-  let callCount = 0
+  const console = { log: vi.fn() }
+  const codes = ['EENVELOPE', 'ECONNREFUSED']
   mails.work(({ fatal }) => {
-    if ((callCount += 1) === 1) throw fatal(new Error('the mailbox is full'))
+    const code = codes.shift()
+    if (code !== undefined) throw fatal(Object.assign(new Error(code), { code }))
   })
-  await mails.add(mailAbout('Welcome'))
+  await mails.addAll(['Hello', 'Welcome'].map((subject) => ({ data: mailAbout(subject) })))
   await group.advance(1_000)
 
-  const { jobs } = await mails.list({ state: 'failed' })
-  for (const { id } of jobs) await mails.retry(id)
+  for (const { id, error, failed, retrying } of await mails.errors()) {
+    console.log(`${failed} have failed, and ${retrying} wait for a retry: ${error.message}`)
+    if (error.code === 'ECONNREFUSED') await mails.retryAll({ error: id })
+  }
 
-  await group.advance(1_000)
-  expect([jobs.length, callCount]).toEqual([1, 2])
+  await group.advance(8 * 86_400_000)
+  const { jobs, next } = await mails.list({ order: 'newest', limit: 20 }) // pass next as after
+  await mails.clear({ state: 'failed', olderThanMs: 7 * 86_400_000 })
+
+  expect(console.log).toHaveBeenCalledTimes(2)
+  expect([jobs.map(({ error }) => error?.code), next]).toEqual([['EENVELOPE'], undefined])
   expect(await mails.counts()).toMatchObject({ failed: 0, waiting: 0 })
+})
+
+test("a job gets the attempts of its queue's retry", async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await joinOne(group)
+
+  const hooks = app.queue('webhooks', { retry: { attempts: 5, backoffMs: 10_000 } })
+
+  hooks.work(() => Promise.reject(new Error('the receiver is down')))
+  const { id } = await hooks.add('paid')
+  await group.advance(200_000)
+  expect(await hooks.get(id)).toMatchObject({ state: 'failed', attempts: 5 })
 })
 
 test('onFailed gets the job that has failed, and keep has the job that is done', async () => {
