@@ -20,9 +20,9 @@ export const queueGroupMutants: readonly Mutant[] = [
     from: 'if (claimed + unused.length > 1) this.#write(group)',
     to: 'if (unused.length > 1) this.#write(group)',
   }),
-  mutant('X3202', 'the group that has started a job last keeps its turn', {
+  mutant('X3202', 'the group that runs the most jobs goes first', {
     file: 'turns.ts',
-    from: 'a.runningCount - b.runningCount || a.turn - b.turn',
-    to: 'b.runningCount - a.runningCount || b.turn - a.turn',
+    from: 'a.runningCount - b.runningCount',
+    to: 'b.runningCount - a.runningCount',
   }),
 ]

@@ -2,7 +2,7 @@
 import { posix } from 'node:path'
 import { failing, type Edit, type Mutant } from '../mutant.ts'
 
-const found = failing('test/simulated/recipes/queue-seeds', 'a queue agrees with its model')
+const found = failing('test/simulated/recipes/seeds', 'queue keeps its invariant')
 
 function mutant(id: string, bug: string, { file, from, to }: Edit): Mutant {
   const edits = [{ file: posix.join('packages/recipes/src/queue', file), from, to }]
