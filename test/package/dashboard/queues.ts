@@ -44,6 +44,8 @@ export async function checkQueues(
     .getByRole('link', { name })
     .click()
   await page.getByRole('heading', { name: 'Failed jobs' }).waitFor()
+  // The heading shows before the rest of the page is parsed.
+  await page.waitForLoadState()
   const withError = page.locator('#queue-jobs td', { hasText: `Error: </td></table>${markup}` })
   assert.equal(await withError.count(), 25)
   assert.equal(await page.locator('img').count(), 0)
