@@ -234,6 +234,22 @@ const ofIdentity = checksOf('identity.pml', {
   },
 })
 
+const ofFirstStart = checksOf('first-start.pml', {
+  isLarge: false,
+  settings: {
+    'dropped-table': { EVENT: 'DROP' },
+    'recreated-server': { EVENT: 'RECREATE' },
+    'switched-server': { EVENT: 'SWITCH' },
+    'dropped-table-with-evidence': { EVENT: 'DROP', TRUSTS_UNUSED: 1 },
+    'recreated-server-with-evidence': { EVENT: 'RECREATE', TRUSTS_UNUSED: 1 },
+  },
+  admitted: {},
+  rules: {
+    HOLD_WITHOUT_CONNECTION: ['dropped-table', 'U8'],
+    HOLD_ON_UNUSED_SERVER: ['switched-server', 'U8'],
+  },
+})
+
 const ofLocks = checksOf('locks.pml', {
   isLarge: true,
   settings: {
@@ -281,6 +297,7 @@ export const checks: readonly Check[] = [
   ...ofPair,
   ...ofReadLeases,
   ...ofIdentity,
+  ...ofFirstStart,
   ...ofLocks,
 ]
 
