@@ -15,6 +15,7 @@ import type { Turn } from '../load/requests.ts'
  * - `try-lock`, `once`: with a new name each time
  * - `try-refused`, `once-done`: with a lock that is held, and a key that has run
  * - `counter`: adds to one counter, which it names each time
+ * - `value-update`: adds 1 to one value, or row, that all callers use
  * - `set`: writes the caller's own key
  * - `get-linearizable`: reads an empty znode, with every write that was acknowledged before
  * - `get-large`, `set-get-large`: reads 500 kB; sends a `set` and that read together
@@ -43,6 +44,7 @@ export type Call =
   | 'try-lock'
   | 'once'
   | 'counter'
+  | 'value-update'
   | 'set'
   | 'get-linearizable'
   | 'get-large'

@@ -55,6 +55,7 @@ async function callsOf(app: App, path: string): Promise<Calls> {
   void (async () => {
     for await (const announcedMs of announced.changes()) if (announcedMs > 0) onSeen(announcedMs)
   })()
+  const total = await app.value('total', { initial: 0 })
   const created = new Set<string>()
   const held = `held-${String(process.pid)}`
   await app.acquire(held)
@@ -87,6 +88,7 @@ async function callsOf(app: App, path: string): Promise<Calls> {
     'try-refused': () => app.tryLock(held, () => 1),
     'once-done': (name) => app.once(name, () => 1),
     counter: (name) => app.counter(name).add(),
+    'value-update': () => total.update((count) => count + 1),
     set(name) {
       if (created.has(name)) return session.set(`${path}/${name}`, value)
       created.add(name)

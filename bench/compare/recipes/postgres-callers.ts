@@ -13,6 +13,7 @@ const poolSize = 32
 const upsert = 'INSERT INTO map VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = $2'
 const add = `INSERT INTO counts VALUES ($1, 1)
   ON CONFLICT (key) DO UPDATE SET count = counts.count + 1 RETURNING count`
+const update = "UPDATE counts SET count = count + 1 WHERE key = 'total' RETURNING count"
 const message = 'x'.repeat(100)
 let calls: Calls = {}
 
@@ -46,6 +47,7 @@ answerRequests((request: PostgresRequest): unknown => {
     'map-set': (key) => pool.query({ name: 'upsert', text: upsert, values: [key, message] }),
     'map-increment': count,
     counter: count,
+    'value-update': () => pool.query({ name: 'update', text: update }),
     'limit-allowed': count,
   }
   return 'ready'

@@ -217,6 +217,7 @@ const startPostgreSql: StartRivals = async (endings, { replicas }) => {
   const server = await startDurablePostgres(endings)
   await server.query('CREATE TABLE map (key text PRIMARY KEY, value text NOT NULL)')
   await server.query('CREATE TABLE counts (key text PRIMARY KEY, count bigint NOT NULL)')
+  await server.query("INSERT INTO counts VALUES ('total', 0)")
   const started: Callers[] = []
   while (started.length < replicas) {
     const callers = await startScript<PostgresRequest>('compare/recipes/postgres-callers.ts')
@@ -229,6 +230,7 @@ const startPostgreSql: StartRivals = async (endings, { replicas }) => {
     nodeRival('PostgreSQL', () => Promise.resolve(started), [
       ...locks,
       'lock-scattered',
+      'value-update',
       ...writes,
     ]),
   ]
