@@ -39,10 +39,13 @@ export class LargeChange {
     this.#compute = compute
   }
 
-  /**
-   * Makes the change, and returns the new text. If the session ends meanwhile, rejects: call again with a new session.
-   */
-  async write(value: ValueZnode): Promise<string> {
+  /** Returns true if a `write` that has rejected may have taken effect. */
+  isInDoubt(): boolean {
+    return this.#inDoubt !== undefined
+  }
+
+  /** Makes the change. If the session ends meanwhile, rejects: call again with a new session. */
+  async write(value: ValueZnode): Promise<void> {
     const { reader } = this.#parts
     try {
       const { text: stored, znode } = await this.#commit(value)
@@ -51,7 +54,6 @@ export class LargeChange {
       if (isLatest) reader.take({ stat: znode.stat, stored, content: { text } }, value.session)
       // The change is applied, so a failed refresh must not fail the call.
       else await reader.read(value).catch(() => undefined)
-      return text
     } finally {
       reader.own = undefined
       // Best effort: readers clean up whatever is left.
@@ -107,6 +109,8 @@ export class LargeChange {
     if (this.#computed?.base !== base) {
       const content = await contentOf(value, base)
       if (content === undefined) throw outOfDate
+      // A new computation voids the last one, even if it throws.
+      this.#computed = undefined
       this.#computed = { base, text: await this.#compute(content) }
     }
     return this.#computed.text

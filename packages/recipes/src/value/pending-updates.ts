@@ -6,6 +6,7 @@
 import { beginWrite } from '../support/calls/binding.ts'
 import type { PendingWrite } from '../support/calls/pending-writes.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
+import { isThenable } from '../support/calls/thenable.ts'
 import { startTimer } from '../support/clock.ts'
 
 const overdueMs = 5_000
@@ -32,9 +33,9 @@ export class PendingUpdates {
     }
   }
 
-  /** Awaits the result of an update's function. A value calls one function at a time. */
-  async awaitChange<T>(result: T | Promise<T>): Promise<T> {
-    if (typeof (result as Partial<Promise<T>> | undefined)?.then !== 'function') return result
+  /** Awaits the function of the update whose turn it is. */
+  async awaitChange<T>(result: T | PromiseLike<T>): Promise<T> {
+    if (!isThenable(result)) return result
     const cancel = startTimer(this.#sessions.clock, overdueMs, () => {
       this.#isOverdue = true
       for (const write of this.#writes) write.end()

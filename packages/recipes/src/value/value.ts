@@ -1,4 +1,5 @@
 /** `Value`: a shared setting. Any member can update it, and a watch keeps each member's local copy current. */
+import { AsyncResource } from 'node:async_hooks'
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type Call, type ReadResult, type Session } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
@@ -17,6 +18,7 @@ import { Feed } from '../support/feed.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { inSession, sessionsOf, untilOver, type Sessions } from '../support/calls/sessions.ts'
 import { isInOutage, outageEnd } from '../support/calls/storage-outage.ts'
+import { isThenable } from '../support/calls/thenable.ts'
 import { ExactWriter, type TextChange } from './exact-writer.ts'
 import { followValue, type Following } from './followers.ts'
 import { LatestState } from '../support/latest-state.ts'
@@ -26,6 +28,7 @@ import { LargeReader, type Content, type Reading } from './large/large-reader.ts
 import { chunkBytesBounds, isManifest, maxTextBytes, unset } from './large/manifest.ts'
 import { ValueText, type ValueFormat } from './value-text.ts'
 import { PendingUpdates } from './pending-updates.ts'
+import { UpdateBatches, type Write } from './update-batches.ts'
 
 /** Options of a value. */
 export interface ValueOptions<T> extends ValueFormat<T> {
@@ -73,6 +76,7 @@ export class Value<T> implements AsyncDisposable {
   readonly #onInvalid: (error: CoordinationError) => void
   readonly #writer: ExactWriter
   readonly #updates: PendingUpdates
+  readonly #batches: UpdateBatches
   readonly #context: { readonly clock: Clock; readonly entropy: Entropy }
   readonly #large: LargeParts | undefined
   #current: T
@@ -101,6 +105,12 @@ export class Value<T> implements AsyncDisposable {
     this.#onInvalid = safely('onInvalid', onInvalid)
     this.#writer = new ExactWriter(path, clock, entropy)
     this.#updates = new PendingUpdates(this.#sessions)
+    this.#batches = new UpdateBatches({
+      writer: this.#writer,
+      pending: this.#updates,
+      clock: this.#sessions.clock,
+      createWrite: (compute) => this.#createWrite(compute),
+    })
     this.#large = this.#largePartsOf(options)
     this.#text = new ValueText(options, maxTextBytes)
     this.#current = options.initial
@@ -111,7 +121,8 @@ export class Value<T> implements AsyncDisposable {
    * within moments after `ready()`.
    */
   get current(): T {
-    return this.#current
+    const unwritten = this.#batches.unwrittenText
+    return unwritten === undefined ? this.#current : this.#text.parse(unwritten)
   }
 
   /** Follows the value from now on. Resolves when `current` has every change that was made before the call. */
@@ -128,7 +139,8 @@ export class Value<T> implements AsyncDisposable {
 
   /**
    * Replaces the value with `change(current)`, and returns the new value. If another member is faster, calls `change`
-   * again with the new value. Each update takes effect once, even if a reply is lost.
+   * again with the new value. Each update takes effect once, even if a reply is lost. Concurrent updates run in
+   * the order of their calls, and share a write unless they have a `signal` or `timeoutMs`.
    *
    * Rejects with `BAD_ARGUMENT` if the stored text is not valid, unless `change` has no parameter. It also does so if
    * `parse` would not accept the new value. Rejects with `LIMIT_EXCEEDED` if that value is too large, and with the error of
@@ -137,16 +149,14 @@ export class Value<T> implements AsyncDisposable {
   async update(change: (current: T) => T | Promise<T>, call?: Call): Promise<T> {
     checkFunction(change, `update of value ${this.#path}`)
     checkCallOptions(call)
-    const compute = async (content: Content): Promise<string> =>
-      this.#text.format(await this.#updates.awaitChange(change(this.#baseOf(content, change))))
-    const write = this.#createWrite(compute)
+    const compute = (content: Content): string | PromiseLike<string> =>
+      this.#compute(change, content)
+    const caller = new AsyncResource('conclave.update')
+    const hasOwnEnd = call?.signal !== undefined || call?.timeoutMs !== undefined
+    const fate = hasOwnEnd ? Symbol() : this.#sessions.bindings?.ofWrite()
     const text = await this.#updates.track(() =>
       this.#sessions.writing(this.#name, call, (signal) =>
-        this.#writer.inTurn(signal, async () => {
-          const sessions = this.#sessions
-          if (isInOutage(sessions)) await outageEnd(sessions, sessions.clock, signal)
-          return inSession(sessions, signal, (session) => write(this.#znodeIn(session, signal)))
-        }),
+        this.#batches.apply({ compute, caller, signal, fate }),
       ),
     )
     return this.#text.parse(text)
@@ -206,14 +216,29 @@ export class Value<T> implements AsyncDisposable {
     return { session, signal, path: this.#path, ...this.#context }
   }
 
-  /** Returns the function that makes one change and returns the new text. It is called again in each new session. */
-  #createWrite(
-    compute: (content: Content) => Promise<string>,
-  ): (znode: ValueZnode) => Promise<string> {
-    if (this.#large !== undefined) {
-      const largeChange = new LargeChange(this.#large, compute)
-      return (znode) => largeChange.write(znode)
+  /** Calls the function of an update, and returns the new text. */
+  #compute(change: (current: T) => T | Promise<T>, content: Content): string | PromiseLike<string> {
+    const changed = change(this.#baseOf(content, change))
+    if (!isThenable(changed)) return this.#text.format(changed)
+    return Promise.resolve(changed).then((value) => this.#text.format(value))
+  }
+
+  /** Returns a write that waits out an outage, and continues in each new session. */
+  #createWrite(compute: (content: Content) => Promise<string>): Write {
+    const sessions = this.#sessions
+    const change = this.#large ? new LargeChange(this.#large, compute) : this.#plainChange(compute)
+    return {
+      isInDoubt: () => change.isInDoubt(),
+      run: async (signal) => {
+        if (isInOutage(sessions)) await outageEnd(sessions, sessions.clock, signal)
+        await inSession(sessions, signal, (session) => change.write(this.#znodeIn(session, signal)))
+      },
     }
+  }
+
+  #plainChange(
+    compute: (content: Content) => Promise<string>,
+  ): Pick<LargeChange, 'write' | 'isInDoubt'> {
     const change: TextChange = {
       apply: (stored = unset) => {
         const content = plainContentOf(stored)
@@ -223,10 +248,12 @@ export class Value<T> implements AsyncDisposable {
         throw new CoordinationError('BAD_OPTION', message, { path: this.#path })
       },
     }
-    return async ({ session, signal }) => {
-      const { text, znode } = await this.#writer.write(session, change, signal)
-      this.#onZnode(znode, session)
-      return text
+    return {
+      isInDoubt: () => change.inDoubt !== undefined,
+      write: async ({ session, signal }) => {
+        const { znode } = await this.#writer.write(session, change, signal)
+        this.#onZnode(znode, session)
+      },
     }
   }
 
