@@ -21,6 +21,7 @@ import type { Turn } from '../load/requests.ts'
  * - `get-large`, `set-get-large`: reads 500 kB; sends a `set` and that read together
  * - `announce`: writes the time into a shared value
  * - `publish`, `publish-time`: publishes 100 B or the time in a topic, to which all processes subscribe
+ * - `flood`: publishes 50 KB in a direct channel, to which all processes subscribe
  * - `map-get`, `map-set`, `keyv-set`, `keyv-get`, `keyv-get-local`: with the caller's own key
  * - `map-increment`: adds to one key that all callers use
  * - `map-get-many`, `map-keys`: reads a random one of 100,000 keys; lists them
@@ -54,6 +55,7 @@ export type Call =
   | 'once-done'
   | 'publish'
   | 'publish-time'
+  | 'flood'
   | 'map-get'
   | 'map-get-many'
   | 'cache-get'

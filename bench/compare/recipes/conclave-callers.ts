@@ -114,6 +114,7 @@ async function realTimeCallsOf(app: App): Promise<Calls> {
   const map = app.map<string>('keys')
   const generous = app.limiter('generous', { limit: 1_000_000, perMs: 60_000 })
   const strict = app.limiter('strict', { limit: 1, perMs: 3_600_000 })
+  let listening: Promise<unknown> | undefined
   return {
     ...manyKeysCallsOf(app.map('many')),
     async 'cache-get'(name) {
@@ -123,6 +124,12 @@ async function realTimeCallsOf(app: App): Promise<Calls> {
     },
     publish: () => topic.publish(message),
     'publish-time': () => topic.publish(machineMs()),
+    async flood() {
+      const pages = app.channels<string>('pages', { direct: true })
+      await (listening ??= pages.subscribe('all', () => undefined, { onGap: () => undefined }))
+      // At the cap of the tunnel's table, messages are refused.
+      return pages.publish('all', page).catch(pause)
+    },
     'map-get': (name) => map.get(name),
     'map-set': (name) => map.set(name, message),
     'map-increment': (name) => app.map('counts').increment(name),

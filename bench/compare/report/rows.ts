@@ -4,7 +4,7 @@ import { median } from '../../harness.ts'
 /** The column of the load's own limit. */
 export const stubName = 'stub'
 
-export type Unit = '/s' | 'ms' | 's' | 'MiB' | 'B' | 'µs'
+export type Unit = '/s' | 'ms' | 's' | 'MiB' | 'B' | 'B/s' | 'µs'
 
 export interface Row {
   /** What was measured, for example `set 100 B, 30 × 100`. */

@@ -11,6 +11,7 @@ import { resultOf, type Comparison, type Row } from '../report/rows.ts'
 import { headOf, textOf } from '../report/table.ts'
 import { routes, startDurablePostgres, startPairOn, type Route } from '../systems/pair.ts'
 import { callerCount, rateOfCalls, startCallers, withEndings, type Endings } from './callers.ts'
+import { floodRows, idleRows } from './database-load.ts'
 import { pgbenchRows } from './pgbench.ts'
 
 /** Returns the rate of one round. */
@@ -24,8 +25,12 @@ const callLines: readonly { name: string; title: string; operation: Call }[] = [
 ]
 const jobLine = { name: 'tunnel-jobs', title: `jobs, added one by one, ${shape}` }
 const pgbenchLine = { name: 'tunnel-pgbench' }
+const loadLines = [
+  { name: 'tunnel-idle', measure: idleRows },
+  { name: 'tunnel-flood', measure: floodRows },
+]
 const rateLines = [...callLines, jobLine]
-export const tunnelLines = [...rateLines, pgbenchLine]
+export const tunnelLines = [...rateLines, pgbenchLine, ...loadLines]
 
 const about = `Conclave on Node.js ${process.versions.node}, two replicas on PostgreSQL with fsync`
 
@@ -97,4 +102,6 @@ export async function compareTunnel(
     const measured = await pgbenchRows(options)
     for (const row of measured) report(row, measured[0])
   }
+  for (const { measure } of loadLines.filter(isChosen))
+    for (const row of await measure()) report(row)
 }

@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import { afterEach, expect, test, vi } from 'vitest'
 import { archiveOption } from '../src/archive/url/archive-options.ts'
 import type { PostgresTable } from '../src/archive/url/postgres-options.ts'
@@ -13,6 +14,7 @@ test.each([
   [{ NODE_ENV: 'production' }, '', '', ''],
   [{ K_SERVICE: 'shop' }, '', 'cloud-run', ''],
   [{ CLOUD_RUN_JOB: 'import' }, '', 'cloud-run', ''],
+  [{ CONTAINER_APP_NAME: 'a', KUBERNETES_SERVICE_HOST: 'b' }, '', 'azure-container-apps', ''],
   [{ DYNO: 'web.1', NODE_ENV: 'development' }, '', '', ''],
   [{ DYNO: 'web.1', CI: 'true' }, '', '', ''],
   [{ DYNO: 'web.1', CI: 'true', NODE_ENV: 'production' }, '', 'heroku', ''],
@@ -29,6 +31,18 @@ test.each([
     expect(siteOf(placeWith(query))).toEqual({ name, preview })
   },
 )
+
+test('each cluster of Kubernetes is a site of its own', () => {
+  vi.stubEnv('NODE_ENV', 'production').stubEnv('KUBERNETES_SERVICE_HOST', 'cluster.invalid')
+  const nameWith = (file: string): string => {
+    const url = new URL(`../../../test/support/certificates/${file}`, import.meta.url)
+    return siteOf(placeWith(''), fileURLToPath(url)).name
+  }
+
+  expect(nameWith('authority.pem')).toMatch(/^kubernetes-[\da-f]{8}$/)
+  expect(nameWith('server.pem')).not.toBe(nameWith('authority.pem'))
+  expect(nameWith('not-mounted.pem')).toBe('kubernetes')
+})
 
 test.each(['', 'a%20b'])('conclave.site="%s" is refused', (site) => {
   expect(() => placeWith(`?conclave.site=${site}`)).toThrow('conclave.site must have 1 to 64')

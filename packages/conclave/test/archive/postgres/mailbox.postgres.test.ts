@@ -117,13 +117,29 @@ test('beside a dump, letters still flow, and the size is reported until it has s
     .toBeLessThan(compactedBytes)
 })
 
-test('a dropped table is created again', async () => {
+test('a dump of a service that has sent no letter yet can be restored over one that has', async () => {
+  const name = await newOwner(server)
+  const mailbox = mailboxAt(urlOf(server, name), 'a')
+  await take(mailbox, true)
+  await objectStoreAt(urlOf(server, name)).put('head', Buffer.from('head'))
+  await Promise.all([take(mailbox, true), take(mailboxAt(urlOf(server, name), 'b'), true)])
+  await server.run('pg_dump', '--format=custom', '--file=before-letters', name)
+  await send(mailbox, 'a')
+
+  await server.run('pg_restore', '--clean', '-1', `--dbname=${name}`, 'before-letters')
+
+  expect(await server.query('SELECT FROM conclave.objects_mail', name)).toEqual([])
+})
+
+test('a dropped table is created again, but only for a letter', async () => {
   const { table, mailbox } = await newSchema()
   await send(mailbox, 'first')
   await take(mailbox)
   await server.query(`DROP TABLE ${table}`)
 
   await expect(take(mailbox)).rejects.toThrow('does not exist')
+  await take(mailbox, true)
+  expect(await server.query(`SELECT to_regclass('${table}') AS found`)).toEqual([{ found: null }])
   await send(mailbox, 'next')
 
   expect(await take(mailbox)).toEqual(['next'])

@@ -23,7 +23,7 @@ export function mailPlaceOf(objects: PostgresTable): PostgresTable {
 export class MailStatements {
   /** The quoted name of the table. */
   readonly name: string
-  /** Returns whether the role has the rights on the table, or NULL if that is missing, and whether it may create it. */
+  /** Returns whether the role has the rights on the table, or NULL if that is missing; whether it may create it; and whether the objects exist. */
   readonly check: string
   /** `$1` is the recipient, and `$2` and `$3` are the cursor. */
   readonly take: NamedStatement
@@ -44,7 +44,8 @@ export class MailStatements {
     this.name = name
     this.#objects = `${schema}.${sqlName(objects.table)}`
     this.check = `SELECT ${['SELECT', 'INSERT', 'DELETE'].map(may).join(' AND ')} AS allowed,
-      has_schema_privilege(to_regnamespace('${schema}'), 'CREATE') AS may_create`
+      has_schema_privilege(to_regnamespace('${schema}'), 'CREATE') AS may_create,
+      to_regclass('${this.#objects}') IS NOT NULL AS has_objects`
     // A restored dump can have rows with ids from the future.
     const text = `SELECT txid_current_snapshot() AS snapshot, string_agg(encode(bytes, 'base64'), ' ' ORDER BY tx) AS letters
       FROM ${name} WHERE ${isUnread} AND tx < txid_snapshot_xmax(txid_current_snapshot())`
@@ -74,8 +75,8 @@ export class MailStatements {
   }
 
   /**
-   * The first sender may be an operator's command, so the roles that write the objects get their rights at once. Those that only
-   * read them get SELECT, without which their `pg_dump` would fail.
+   * The creator may be an operator's command, so the roles that write the objects get their rights at once. Those that only
+   * read them get SELECT, without which their `pg_dump` would fail. It succeeds if another process has been quicker.
    */
   create(isLogged: boolean): string {
     return `DO $$ DECLARE grantee_name text; rights text; BEGIN
@@ -87,6 +88,7 @@ export class MailStatements {
         FROM pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner)))
         WHERE oid = to_regclass('${this.#objects}') AND privilege_type IN ('SELECT', 'INSERT')
       LOOP EXECUTE 'GRANT ' || rights || ' ON ${this.name} TO ' || grantee_name; END LOOP;
+    EXCEPTION WHEN duplicate_table OR duplicate_object OR unique_violation THEN NULL;
     END $$`
   }
 }

@@ -9,7 +9,7 @@ import { MailboxDenied, type Mailbox } from '@conclave/net'
 import { realClock } from '@conclave/runtime'
 import type { PostgresTable } from '../../url/postgres-options.ts'
 import { refusePublished } from '../postgres-creation.ts'
-import { codeOf, isLostCreation, isMissingTable, postgresFailure } from '../postgres-errors.ts'
+import { codeOf, isMissingTable, postgresFailure } from '../postgres-errors.ts'
 import { PostgresLane } from '../postgres-lane.ts'
 import type { MailboxParts } from '../postgres-object-store.ts'
 import type { PostgresSession, Row } from '../postgres-session.ts'
@@ -32,6 +32,9 @@ const deniedMs = 10_000
 type Cursor = readonly [xmax: string, running: string]
 const start: Cursor = ['0', '{}']
 
+/** A `forbidden` table is missing, and the role may not create it. One `without objects` is missing, and so is their table. */
+type TableState = 'usable' | 'missing' | 'forbidden' | 'without objects'
+
 /** One call of the mailbox. */
 interface Call {
   readonly lane: PostgresLane
@@ -51,6 +54,8 @@ export class PostgresMailbox implements Mailbox {
   #listener: PostgresSession | undefined
   /** True while the table is known to exist, with the rights to use it. */
   #isUsable = false
+  /** True once the table has existed, or this process has tried to create it. */
+  #hasMetTable = false
   #denial: { readonly error: Error; readonly untilMs: number } | undefined
   #cursor = start
   #discarded = { upTo: start, atMs: realClock.nowMs() }
@@ -82,7 +87,7 @@ export class PostgresMailbox implements Mailbox {
       const table = await this.#findTable(call)
       // A statement that fails would end the connection of the commits.
       if (table === 'forbidden') throw this.#creationDenied
-      if (table === 'missing') await this.#createTable(call)
+      if (table !== 'usable') await this.#createTable(call)
       const values = [...letters].flatMap(([name, bytes]) => [this.#prefix + name, bytes])
       await this.#query(call, this.#statements.send(letters.size), values)
       for (const { length } of letters.values()) this.#movedBytes += length
@@ -105,7 +110,11 @@ export class PostgresMailbox implements Mailbox {
   }
 
   async #read(call: Call): Promise<readonly Buffer[]> {
-    if ((await this.#findTable(call)) !== 'usable') return []
+    const table = await this.#findTable(call)
+    // A table that only appears after a crash is missing from the last dump, which `pg_restore --clean` then cannot restore.
+    // Creating it again, without need, would get in the way of such a restore.
+    if (table === 'missing' && !this.#hasMetTable) await this.#createTable(call)
+    if (table !== 'usable') return []
     // All of this comes first: once the cursor has moved, the letters must be returned.
     await this.#maybeTidy(call)
     if (call.lane === this.#lanes.own) await this.#maybeListen(call)
@@ -117,21 +126,22 @@ export class PostgresMailbox implements Mailbox {
     return letters
   }
 
-  /** Asks the catalog, so that a service with direct links fills no log with errors. A `forbidden` table is missing, and the role may not create it. */
-  async #findTable(call: Call): Promise<'usable' | 'missing' | 'forbidden'> {
+  /** Asks the catalog, so that a service with direct links fills no log with errors. */
+  async #findTable(call: Call): Promise<TableState> {
     if (this.#isUsable) return 'usable'
-    const [{ allowed, may_create: mayCreate } = {}] = await this.#query(
-      call,
-      this.#statements.check,
-    )
+    const [row = {}] = await this.#query(call, this.#statements.check)
+    const { allowed, may_create: mayCreate, has_objects: hasObjects } = row
     if (allowed === 'f')
       throw new MailboxDenied(`access is denied: let the table's owner run \`${this.#grant}\``)
     this.#isUsable = allowed === 't'
+    this.#hasMetTable ||= this.#isUsable
     if (this.#isUsable) return 'usable'
-    return mayCreate === 'f' ? 'forbidden' : 'missing'
+    if (mayCreate === 'f') return 'forbidden'
+    return hasObjects === 't' ? 'missing' : 'without objects'
   }
 
   async #createTable(call: Call): Promise<void> {
+    this.#hasMetTable = true
     if (this.#denial !== undefined && realClock.nowMs() < this.#denial.untilMs)
       throw this.#denial.error
     try {
@@ -141,7 +151,6 @@ export class PostgresMailbox implements Mailbox {
         return this.#createLoggedTable(call)
       })
     } catch (cause) {
-      if (isLostCreation(cause)) return
       const error = codeOf(cause) === '42501' ? this.#creationDenied : cause
       if (error instanceof CreationRefused)
         this.#denial = { error, untilMs: realClock.nowMs() + deniedMs }
