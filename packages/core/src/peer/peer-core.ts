@@ -321,7 +321,7 @@ export class PeerCore {
       case 'snapshot-failed':
         return this.#zab.onSnapshotFailed(event.transfer, event.reason)
       case 'lease-wanted':
-        return this.#state.heldLease.want()
+        return this.#state.heldLease.want(this.#state.indirectLinks.size > 0)
       case 'process-exiting':
         return this.#announceExit()
       case 'hand-over-requested':

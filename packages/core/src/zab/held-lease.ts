@@ -17,8 +17,8 @@ import type { Zxid } from '../zxid.ts'
 
 /** Leaves a tenth for clocks that are up to 5 % too fast or too slow. */
 const heldMs = 0.9 * readLeaseMs
-/** How long after the last linearizable read the lease is renewed. */
-const wantedMs = 60_000
+/** How long after the last linearizable read the lease is renewed. Through the database, each renewal costs transactions. */
+const wantedMs = { direct: 60_000, indirect: 3_000 }
 /** A request goes out with the first step after `min`, which is usually that of a heartbeat. */
 const renewMs = { min: 90, max: 200 }
 
@@ -65,9 +65,9 @@ export class HeldLease {
     this.#wallMs = wallMs
   }
 
-  /** Notes a linearizable read. */
-  want(): void {
-    this.#wantedUntilMs = this.#nowMs + wantedMs
+  /** Notes a linearizable read. `isIndirect` is true if a link of this peer passes through the database. */
+  want(isIndirect = false): void {
+    this.#wantedUntilMs = this.#nowMs + (isIndirect ? wantedMs.indirect : wantedMs.direct)
   }
 
   /** Gives the lease back for good, so that nobody waits for a peer that has stopped. */

@@ -80,6 +80,19 @@ describe('a lease', () => {
     expect(lease.end).toEqual({ nowMs: 1_450, wallMs: 50_450 })
   })
 
+  test.each([
+    [false, 'lease-request'],
+    [true, 'lease-return'],
+  ])('4 s after a read, with a link through the database: %s, leads to %s', (isIndirect, type) => {
+    const lease = new HeldLease()
+    lease.want(isIndirect)
+    lease.nextMessage(true)
+
+    lease.tick(4_000, 4_000)
+
+    expect(lease.nextMessage(true)).toMatchObject({ type })
+  })
+
   test('is not granted while the ensemble is paused', () => {
     const { group, leader, reader } = withReader()
     leader.state.isPaused = () => true

@@ -12,7 +12,8 @@ export interface CourierOwner {
   /** Returns the pause after a read at this time, if there is no bell. */
   pauseMsAfter(takenMs: number): number
   onPacket(sender: Sender, packet: Packet): void
-  onTableBytes(bytes: number): void
+  /** A read has succeeded, and its packets are delivered. */
+  onTaken(tableBytes: number): void
   /** A statement has failed, and none has succeeded for `forMs`. Returns false if the waiting packets are of no more use. */
   onFailure(error: unknown, forMs: number): boolean
 }
@@ -113,12 +114,12 @@ export class Courier {
     const letters = await this.#mailbox.take(this.#owner.isDormant())
     this.#takenMs = this.#clock.nowMs()
     if (this.#isClosing) return
-    this.#owner.onTableBytes(this.#mailbox.tableBytes)
     for (const bytes of letters) {
       const letter = decodeLetter(bytes)
       if (letter === null || letter.sender.run === this.#sender.run) continue
       for (const packet of letter.packets) this.#owner.onPacket(letter.sender, packet)
     }
+    this.#owner.onTaken(this.#mailbox.tableBytes)
   }
 
   get #takeInMs(): number {

@@ -6,7 +6,16 @@
  */
 
 /** The index of a type is its number in a letter. */
-const packetTypes = ['open', 'accept', 'data', 'credit', 'end', 'close', 'reset'] as const
+const packetTypes = [
+  'open',
+  'accept',
+  'data',
+  'credit',
+  'end',
+  'close',
+  'reset',
+  'keepalive',
+] as const
 export type PacketType = (typeof packetTypes)[number]
 
 export interface Packet {

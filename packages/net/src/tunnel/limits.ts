@@ -20,6 +20,8 @@ export const busyMs = 10_000
 export const retryMs = { first: 100, later: 1_000 }
 /** The connections end once statements have failed for this long. */
 export const maxFailingMs = 3_000
+/** Each connection sends a keepalive this often, and ends after so many intervals without a packet. Nothing else shows that a process has died. */
+export const keepalive = { everyMs: 15_000, maxSilentCount: 2 }
 /** A replica becomes dormant this long after its last connection. A probe is often followed by another, or by a link. */
 export const lingerMs = 3_000
 /** How long `close` waits for the last letters. */

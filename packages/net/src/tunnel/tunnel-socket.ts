@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { Packet, PacketType } from './letter.ts'
-import { creditBytes, windowBytes } from './limits.ts'
+import { creditBytes, keepalive, windowBytes } from './limits.ts'
 
 /** The `remoteAddress` of a socket through the tunnel. */
 export const tunnelHost = 'database'
@@ -30,6 +30,8 @@ export class TunnelSocket extends Duplex {
   readonly #post: (packet: Packet) => void
   #sentCount = 0
   #receivedCount = 0
+  /** The calls of `keepAlive` since the last packet. */
+  #silentCount = 0
   /** How many more bytes the other side takes. */
   #roomBytes = windowBytes
   /** Received bytes that are not confirmed yet. */
@@ -60,16 +62,25 @@ export class TunnelSocket extends Duplex {
     if (skippedCount > 0)
       return void this.destroy(new TunnelError('the database has lost a letter'))
     this.#receivedCount = (sequence + 1) >>> 0
+    this.#silentCount = 0
     if (type === 'open' || type === 'accept') {
       this.isConnected = true
       this.emit('connect')
     } else if (type === 'data') this.#onData(body)
     else if (type === 'credit') this.#onRoom(creditBytes)
-    else {
+    else if (type !== 'keepalive') {
       this.#isAbandoned = type === 'close'
       this.push(null)
       if (this.#isAbandoned) this.#onRoom(Infinity)
     }
+  }
+
+  /** Call it every `keepalive.everyMs`. A link between two followers has no heartbeats, and would otherwise outlast its peer for good. */
+  keepAlive(): void {
+    if (!this.isConnected) return
+    this.#silentCount += 1
+    if (this.#silentCount > keepalive.maxSilentCount) this.fail('the other side has fallen silent')
+    else this.send('keepalive')
   }
 
   /** Fails without a packet to the other side. What arrived before an orderly close can still be read. */

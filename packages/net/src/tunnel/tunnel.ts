@@ -13,7 +13,15 @@ import { systemEntropy, type RandomBytes } from '../entropy.ts'
 import type { Purpose } from '../handshake/hello.ts'
 import { Courier } from './courier.ts'
 import { idBytes, mailboxBytes, type Packet, type Sender } from './letter.ts'
-import { busyMs, lingerMs, maxFailingMs, maxTableBytes, pollMs, repeatWarningMs } from './limits.ts'
+import {
+  busyMs,
+  keepalive,
+  lingerMs,
+  maxFailingMs,
+  maxTableBytes,
+  pollMs,
+  repeatWarningMs,
+} from './limits.ts'
 import { MailboxDenied, type OpenMailbox } from './mailbox.ts'
 import {
   admits,
@@ -70,6 +78,7 @@ export class Tunnel implements TunnelDialler {
   /** The time of the last packet that was no heartbeat, and of the last one on a data lane. */
   readonly #trafficMs = { any: -Infinity, data: -Infinity }
   #tableBytes = 0
+  #keptAliveMs = -Infinity
   #warned = { key: '', atMs: -Infinity }
   #closing: Promise<void> | undefined
 
@@ -81,7 +90,10 @@ export class Tunnel implements TunnelDialler {
       isDormant: () => this.#isDormant,
       pauseMsAfter: (takenMs) => this.#pauseMsAfter(takenMs),
       onPacket: (from, packet) => this.#onPacket(from, packet),
-      onTableBytes: (bytes) => this.#onTableBytes(bytes),
+      onTaken: (tableBytes) => {
+        this.#onTableBytes(tableBytes)
+        this.#maybeKeepAlive()
+      },
       onFailure: (error, forMs) => this.#onFailure(error, forMs),
     })
   }
@@ -128,7 +140,7 @@ export class Tunnel implements TunnelDialler {
 
   #add(connection: string, mailbox: string, facts: Omit<Channel, 'socket'>): TunnelSocket {
     const socket = new TunnelSocket(connection, (packet) => {
-      this.#noteTraffic(facts.purpose)
+      if (packet.type !== 'keepalive') this.#noteTraffic(facts.purpose)
       this.#courier.post(mailbox, packet)
     })
     this.#channels.set(connection, { ...facts, socket })
@@ -152,11 +164,11 @@ export class Tunnel implements TunnelDialler {
     const channel = this.#channels.get(packet.connection)
     if (channel === undefined) {
       if (type === 'open') this.#onOpen(from, packet)
-      else if (type === 'accept' || type === 'data') this.#reset(from, packet, 'unknown')
+      else if (['accept', 'data', 'keepalive'].includes(type)) this.#reset(from, packet, 'unknown')
       return
     }
     if (channel.run !== undefined && channel.run !== from.run) return
-    this.#noteTraffic(channel.purpose)
+    if (type !== 'keepalive') this.#noteTraffic(channel.purpose)
     if (type === 'reset') return channel.socket.fail(this.#describeReset(String(body), channel))
     if (type === 'accept' && channel.run === undefined) {
       channel.run = from.run
@@ -199,6 +211,13 @@ export class Tunnel implements TunnelDialler {
   #whyNoMember(theirs: Site): string | undefined {
     const { site } = this.#options
     return admits(theirs, site, 'member') ? undefined : describeOtherSite(site, theirs)
+  }
+
+  #maybeKeepAlive(): void {
+    const nowMs = this.#options.clock.nowMs()
+    if (nowMs - this.#keptAliveMs < keepalive.everyMs) return
+    this.#keptAliveMs = nowMs
+    for (const { socket } of this.#channels.values()) socket.keepAlive()
   }
 
   #hasRoomFor(purpose: string): boolean {

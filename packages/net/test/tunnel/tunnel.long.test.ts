@@ -114,6 +114,17 @@ describe('a connection', () => {
     expect(here.socket.destroyed).toBe(true)
   })
 
+  test('outlasts any pause of its users, and ends when the other process falls silent', async () => {
+    const { acceptor, here, there } = await connected()
+    await pass(100_000)
+    expect([here.error, there.error]).toEqual([undefined, undefined])
+
+    acceptor.faultOf = () => 'hangs'
+    await pass(47_000)
+
+    expect(here.error).toBe('the other side has fallen silent')
+  })
+
   test('leaves one window in the table for a process that reads no more', async () => {
     const { acceptor, here } = await connected()
     acceptor.faultOf = () => 'hangs'

@@ -39,7 +39,8 @@ export async function routeMishaps(world: World): Promise<'restored'> {
   }
   const { ownerCount } = locks
   if (!hosting.sharesAddress) await returnToDirectLinks(routed)
-  await world.until('another owner of the lock', () => locks.ownerCount > ownerCount)
+  // After a recovery, the lock of a dead replica lasts for the grace of a minute.
+  await world.until('another owner of the lock', () => locks.ownerCount > ownerCount, 2 * settleMs)
   await deployment.settle(settleMs)
   return 'restored'
 }
@@ -146,8 +147,8 @@ async function returnToDirectLinks(routed: RoutedService): Promise<void> {
   const isQuiet = (): boolean => {
     const count = mailboxes.counts.send + mailboxes.counts.active
     if (count !== last.count) last = { count, atMs: world.nowMs }
-    // Longer than the interval of probes.
+    // Longer than the interval of probes. A connection to a killed follower lasts until its keepalives end it.
     return world.nowMs - last.atMs > 5_500
   }
-  await world.until('every tunnel is dormant', isQuiet)
+  await world.until('every tunnel is dormant', isQuiet, settleMs)
 }

@@ -2,7 +2,7 @@
 import type { Event, PeerCore } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 
-/** The core renews a lease for a minute after each event, so it needs few. */
+/** The core renews a lease for seconds after each event, so it needs few. */
 const wantEveryMs = 1_000
 
 export class PeerReads {
