@@ -51,5 +51,6 @@ export function describeUnreached(
   const remedy = `allow TCP port ${ports} between the replicas, or set ensemble.address behind a NAT`
   if (typeof tunnel === 'object') return { fact: tried, remedy: `${remedy}. ${tunnel.advice}` }
   const explained = atMailboxes.find(({ isExplained }) => isExplained === true)
-  return { fact: explained ? `${tried}, and ${explained.failure}` : tried, remedy }
+  if (explained) return { fact: `${tried}, and ${explained.failure}`, remedy }
+  return { fact: atMailboxes.length > 0 ? `${tried}, nor through the database` : tried, remedy }
 }
