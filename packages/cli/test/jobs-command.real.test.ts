@@ -174,7 +174,7 @@ test('jobs runs, pauses and removes one stored schedule', async () => {
   await plans.set('other', yearly)
   expect(await ofPlan('resume')).toMatchObject({
     code: 2,
-    notes: expect.stringContaining('no plan acme/eu') as unknown,
+    notes: expect.stringContaining('no schedule acme/eu') as unknown,
   })
 })
 

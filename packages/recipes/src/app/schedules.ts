@@ -138,7 +138,7 @@ export function beginSchedules<Data>(
       // Copy the data: the caller may mutate it while the write is pending.
       const [copy, exactData] = jsonFields(data, {
         ...dataLimit,
-        what: `the data of the plan ${key}`,
+        what: `the data of the schedule ${key}`,
         readers: reconnecting,
       })
       // A run that sets its own schedule again keeps its retries.
@@ -204,7 +204,7 @@ function controlsOf(
 }
 
 function runName(name: string, key: string): string {
-  return `plan ${key} of ${name}`
+  return `schedule ${key} of ${name}`
 }
 
 function beginRuns(

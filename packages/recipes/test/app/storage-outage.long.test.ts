@@ -89,7 +89,7 @@ test('work that is late blames the outage, and not the last run or the holder of
   const blame = `it continues when the shared storage is back. The service ${cause}`
   expect(errors.map(String).toSorted()).toEqual([
     expect.stringMatching(`jobs/nightly is overdue .*: ${blame}`),
-    expect.stringMatching(`the plan at .* is overdue .*: ${blame}`),
+    expect.stringMatching(`the schedule at .* is overdue .*: ${blame}`),
   ])
   end()
   await job.pause()

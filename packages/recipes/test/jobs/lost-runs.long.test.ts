@@ -81,7 +81,7 @@ describe('a job', () => {
     await group.advance(30_000)
 
     expect([old.errors.map(String), next.errors]).toEqual([
-      [expect.stringContaining('has another plan')],
+      [expect.stringContaining('has another schedule')],
       [],
     ])
   })

@@ -96,7 +96,7 @@ async function controlOf(
   const control = new recipes.PlanControl(await invocation.ensemble.session(), path, key)
   if ((await control.get(invocation.limits)) !== undefined) return control
   throw new UsageError(
-    onOneLine(`${path} has no plan ${key}; conclave jobs plans ${shellWord(path)} lists them`),
+    onOneLine(`${path} has no schedule ${key}; conclave jobs plans ${shellWord(path)} lists them`),
   )
 }
 

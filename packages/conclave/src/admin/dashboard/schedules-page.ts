@@ -55,7 +55,7 @@ export async function schedulePage(
     control.history({ read: 'local', timeoutMs }),
   ])
   if (schedule === undefined)
-    throw new CoordinationError('NO_NODE', `there is no plan ${key} at ${path}`)
+    throw new CoordinationError('NO_NODE', `there is no schedule ${key} at ${path}`)
   return html`
     <section>
       <h2 class="title">
@@ -114,7 +114,7 @@ export async function schedulesPage(
       </section>`
     }
     <section id="page">
-      <h2>Plans <span class="count">${planCount}</span></h2>
+      <h2>Schedules <span class="count">${planCount}</span></h2>
       ${finder(path, find, isOrdered, canOrder)}
       ${find !== '' && rows.length === 0 ? none : table(scheduleHeadings, rows)} ${links}
     </section>
@@ -134,7 +134,7 @@ async function storedPage(
 ): Promise<Page> {
   const options = { after, limit: pageSize, read: 'local', timeoutMs } as const
   const { plans: schedules, next } = await listPlans(session, path, options)
-  const links = html`<nav class="pages" aria-label="Pages of plans">
+  const links = html`<nav class="pages" aria-label="Pages of schedules">
     ${after !== undefined && html`<a href="${schedulesHref(path)}">← First</a>`}
     ${next !== undefined && html`<a href="${schedulesHref(path, { after: next })}">Next →</a>`}
   </nav>`

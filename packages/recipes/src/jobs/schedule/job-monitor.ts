@@ -179,7 +179,7 @@ export class JobMonitor {
     )
       return
     this.#knowsOtherSchedule = true
-    const message = `the job at ${path} has another plan in another process, whose next time is ${iso(nextMs)}. While both run, the job runs at the times of both; finish the deploy, or give each job its own name`
+    const message = `the job at ${path} has another schedule in another process, whose next time is ${iso(nextMs)}. While both run, the job runs at the times of both; finish the deploy, or give each job its own name`
     onError(new CoordinationError('BAD_ARGUMENT', message, { path }))
   }
 
@@ -212,7 +212,7 @@ export class JobMonitor {
 
   #passedError(dueMs: number): CoordinationError {
     const { path } = this.#job
-    const message = `the job at ${path} did not run for ${iso(dueMs)}: that was before the job had this plan; schedule a later time`
+    const message = `the job at ${path} did not run for ${iso(dueMs)}: that was before the job had this schedule; schedule a later time`
     return new CoordinationError('TIMEOUT', message, { path })
   }
 

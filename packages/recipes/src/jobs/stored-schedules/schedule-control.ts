@@ -74,7 +74,7 @@ export class PlanControl {
     const read: RequestsZnode['read'] = async (options) => {
       const reading = await readSchedule(session, path, options)
       if (reading === undefined) {
-        const message = `there is no plan ${show(this.#key)} at ${path}: check the key, or set the plan`
+        const message = `there is no schedule ${show(this.#key)} at ${path}: check the key, or set the schedule`
         throw new CoordinationError('NO_NODE', message, { path })
       }
       const hasRecord =
@@ -87,6 +87,6 @@ export class PlanControl {
       }
       return { requests: reading.schedule, write }
     }
-    return request(this.#dependencies, { subject: `the plan at ${path}`, read }, operation, call)
+    return request(this.#dependencies, { subject: `the schedule at ${path}`, read }, operation, call)
   }
 }

@@ -74,7 +74,7 @@ export interface PlanPage<Data = unknown> {
   readonly next: string | undefined
 }
 
-const limitBounds = { min: 1, max: 1_000, what: 'a number of plans' }
+const limitBounds = { min: 1, max: 1_000, what: 'a number of schedules' }
 const batchSize = 50
 /** A placeholder `Runner`: reading never starts a run. */
 const reader = { id: '', clock: systemClock, entropy: systemEntropy }

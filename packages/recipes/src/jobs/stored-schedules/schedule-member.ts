@@ -130,7 +130,7 @@ export class ScheduleMember {
     } finally {
       this.#hasLeft = true
       const sessionEnd = link(this.#session.alive)
-      leaving.abort(new CoordinationError('ABORTED', `this member leaves the plans at ${path}`))
+      leaving.abort(new CoordinationError('ABORTED', `this member leaves the schedules at ${path}`))
       // Stop waiting when the session ends: one long run must not block the other schedules in the next session.
       const runs = Promise.race([Promise.all(worker.inProgress.values()), whenAborted(sessionEnd)])
       await Promise.allSettled([buckets, offers, this.#board.leave(), runs])
@@ -320,7 +320,7 @@ export class ScheduleMember {
     const { mtime: leaderMs } = await retry({ ...runner, session }, () => session.set(path, ''))
     // The leader has read its clock at some time between the two readings here.
     const aheadMs = Math.max(0, beforeMs - leaderMs) + Math.min(0, runner.clock.now() - leaderMs)
-    const wrongClock = clockErrorOf(`the plans at ${path}`, path, aheadMs)
+    const wrongClock = clockErrorOf(`the schedules at ${path}`, path, aheadMs)
     if (wrongClock !== undefined) throw wrongClock
     this.#clockCheckedMs = beforeMs
   }

@@ -73,7 +73,7 @@ export class ScheduleMonitor {
 
   /** Reports a run that was interrupted, in any process, and will not be retried. */
   onLost(path: string, stored: StoredRun): void {
-    const error = lossError(`the plan at ${path}`, stored)
+    const error = lossError(`the schedule at ${path}`, stored)
     this.#counts.see(stored)
     this.#failing.add(path)
     this.#failure = error
@@ -85,7 +85,7 @@ export class ScheduleMonitor {
     if (stored.state === 'done') this.forget(path)
     if (stored.state !== 'failed' && !isLost(stored)) return
     this.#failing.add(path)
-    this.#failure = new Error(onOneLine(`the plan at ${path} ${describeFailure(stored)}`))
+    this.#failure = new Error(onOneLine(`the schedule at ${path} ${describeFailure(stored)}`))
   }
 
   /** Reports an error of the function. */
@@ -102,12 +102,12 @@ export class ScheduleMonitor {
 
   onSkipped(path: string, skipped: StoredRun): void {
     this.#counts.add(skipped)
-    this.#throttled.noteSkipped(`the plan at ${path}`, path, skipped)
+    this.#throttled.noteSkipped(`the schedule at ${path}`, path, skipped)
   }
 
   /** Reports a schedule that cannot be read, or whose record cannot be written. */
   onRefused(path: string, cause: unknown): void {
-    const message = `the plan at ${path} cannot run here: ${messageOf(cause)}`
+    const message = `the schedule at ${path} cannot run here: ${messageOf(cause)}`
     const code = codeOf(cause) ?? 'BAD_ARGUMENT'
     this.#throttled.note('refused', new CoordinationError(code, message, { path, cause }))
   }
@@ -121,7 +121,7 @@ export class ScheduleMonitor {
     this.#throttled.flush()
     const overdue = (kind: Kind, path: string, dueMs: number, reason: string): void => {
       if (dueMs > beforeMs || this.#throttled.recent(kind) !== undefined) return
-      const message = `the plan at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${outageReason(this.#witness) ?? reason}`
+      const message = `the schedule at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${outageReason(this.#witness) ?? reason}`
       this.#throttled.note(kind, new CoordinationError('TIMEOUT', message, { path }))
     }
     if (waiting !== undefined) {

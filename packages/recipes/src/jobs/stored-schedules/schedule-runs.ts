@@ -171,7 +171,7 @@ export class ScheduleRuns {
       fn(Object.assign(given, own, { [runMark]: () => given }))
     const wrongClock = await performRun(znode, run, call, {
       name: nameOf(key),
-      subject: `the plan at ${path}`,
+      subject: `the schedule at ${path}`,
       rules,
       supervisor: this.#supervisor,
       stopping: this.#signal,
@@ -228,7 +228,7 @@ export class ScheduleRuns {
     )
     if (!isDeleted) return false
     znode.onDeleted()
-    ownership.finish(`the plan at ${path} was deleted by its function`)
+    ownership.finish(`the schedule at ${path} was deleted by its function`)
     return true
   }
 

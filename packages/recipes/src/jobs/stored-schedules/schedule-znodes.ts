@@ -139,7 +139,7 @@ export function scheduleReadingOf(path: string, znode: ReadResult): ScheduleRead
     // The check below reports it.
   }
   if (typeof schedule?.id !== 'string' || !schedule.when) {
-    const message = `${path} holds ${show(text)}, which is no plan: delete the plan, and set it again`
+    const message = `${path} holds ${show(text)}, which is no schedule: delete the schedule, and set it again`
     throw new CoordinationError('BAD_ARGUMENT', message, { path })
   }
   const { stat } = znode

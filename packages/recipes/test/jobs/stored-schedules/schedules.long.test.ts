@@ -173,7 +173,7 @@ describe('stored schedules', () => {
         [
           '60000 (maxLateMs)',
           'the last of 2 such',
-          'is no plan',
+          'is no schedule',
           'concurrency allows',
           'has not ended',
         ].map((part) => expect.stringContaining(part) as string),
