@@ -61,9 +61,15 @@ export function refuseUnknownKeys(
   }
 }
 
+/** Limiters and queues have different names for the length of a window. */
+const synonyms = new Map([
+  ['windowMs', 'perMs'],
+  ['perMs', 'windowMs'],
+])
+
 function remedyFor(key: string, known: readonly string[], prefix: string): string {
   if (key === 'durable') return 'wrap the call in app.durable(() => …), or await session.saved()'
-  const near = nearest(key, known)
+  const near = nearest(synonyms.get(key) ?? key, known)
   if (near !== undefined) return `did you mean ${prefix}${near}?`
   // A name as short as `ttl` is near to nothing.
   const remedy = known.includes(`${key}Ms`) ? `write ${prefix}${key}Ms, in ms` : 'leave it out'

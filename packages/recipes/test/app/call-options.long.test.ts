@@ -102,6 +102,16 @@ test('every kind of owner passes as options, and so does a copy', async () => {
   await expect(Promise.all(results)).resolves.toHaveLength(8)
 })
 
+test("a limiter and a queue point from the other's name for a window to their own", async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+
+  expect(() => app.limiter('a', { limit: 1, windowMs: 5 } as never)).toThrow('mean perMs?')
+  expect(() => app.queue('a', { rate: { limit: 1, perMs: 5 } } as never)).toThrow(
+    'mean rate.windowMs?',
+  )
+})
+
 test('close() of an app and of a session refuse an unknown key, and close nothing', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)

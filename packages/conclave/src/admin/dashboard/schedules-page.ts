@@ -35,12 +35,12 @@ export function schedulesRows(all: readonly SchedulesState[], nowMs: number): Ma
     ({ name, group, path, planCount, failedCount, skippedCount, pausedCount, nextMs }) =>
       html`<tr>
         <td><a href="${schedulesHref(path)}">${named(name)}</a> <small>${group}</small></td>
-        ${cell('Plans', [counted(planCount, 'plan'), ' ', badge(pausedCount, 'paused', 'warning')])}
+        ${cell('Schedules', [counted(planCount, 'schedule'), ' ', badge(pausedCount, 'paused', 'warning')])}
         ${cell('Last runs', failedCount + skippedCount > 0 && [badge(failedCount, 'failed', 'bad'), badge(skippedCount, 'skipped', 'bad')])}
         ${cell('Next', dueTime(nextMs, nowMs))}
       </tr>`,
   )
-  return table(['Name', 'Plans', 'Last runs', 'Next'], rows)
+  return table(['Name', 'Schedules', 'Last runs', 'Next'], rows)
 }
 
 /** Reads one schedule and returns its page. Rejects if there is none. */

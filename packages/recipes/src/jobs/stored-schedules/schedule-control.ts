@@ -87,6 +87,11 @@ export class PlanControl {
       }
       return { requests: reading.schedule, write }
     }
-    return request(this.#dependencies, { subject: `the schedule at ${path}`, read }, operation, call)
+    return request(
+      this.#dependencies,
+      { subject: `the schedule at ${path}`, read },
+      operation,
+      call,
+    )
   }
 }
