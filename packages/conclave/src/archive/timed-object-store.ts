@@ -35,6 +35,7 @@ class Unanswered extends Error {}
 
 export class TimedObjectStore implements ObjectStore {
   readonly database: ObjectStore['database']
+  readonly copiesBytes: ObjectStore['copiesBytes']
   readonly getAll?: NonNullable<ObjectStore['getAll']>
   readonly putAll?: NonNullable<ObjectStore['putAll']>
   readonly putFenced?: NonNullable<ObjectStore['putFenced']>
@@ -57,6 +58,7 @@ export class TimedObjectStore implements ObjectStore {
   constructor(place: ObjectStore, clock: Clock, wakeMs = 0) {
     this.#wakeMs = wakeMs
     this.database = place.database
+    this.copiesBytes = place.copiesBytes
     this.#place = place
     this.#clock = clock
     const getAll = place.getAll?.bind(place)

@@ -13,6 +13,7 @@ import {
   type Page,
   type Zxid,
 } from '@conclave/core/internal'
+import { freeBuffer } from '@conclave/runtime'
 import type { Log } from '../wal/log.ts'
 import { isAbandoned, startedBy } from './chain-history.ts'
 import {
@@ -31,11 +32,13 @@ import {
 } from './chain-objects.ts'
 import { decodeHead, encodeHead, headKey } from './head-file.ts'
 import type { ObjectStore, StoredObject } from './object-store.ts'
-import { gzipLevel, gzipRun } from './run-gzip.ts'
+import { gzipLevel, gzipRun, maxGzipBytes } from './run-gzip.ts'
 import { encodeRun, pagesInRun } from './runs.ts'
+import { partsOf } from './snapshot-parts.ts'
 
 /** gzip for snapshots and restores. Tests in virtual time pass one that does not wait for a thread. */
 export interface Compression {
+  /** Returns new bytes, and keeps neither them nor its input. */
   readonly pack: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
   readonly unpack: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
 }
@@ -54,16 +57,14 @@ const pooledGzip: Compression = {
   pack: (bytes) =>
     bytes.length < pooledBytes
       ? gzipSync(bytes, { level: gzipLevel })
-      : promisify(gzip)(bytes, { level: gzipLevel, chunkSize: 256 * 1024 }),
+      : promisify(gzip)(bytes, { level: gzipLevel, chunkSize: maxGzipBytes(bytes) }),
   unpack: (bytes) =>
     bytes.length < pooledPackedBytes
       ? gunzipSync(bytes)
       : promisify(gunzip)(bytes, { chunkSize: 256 * 1024 }),
 }
 
-/** The size of a snapshot's part before compression. It bounds the memory of a transfer. */
-const partBytes = 2 * 1024 * 1024
-/** The same for a run. It also bounds how long the compression of a run blocks the peer's thread. */
+/** The size of a run before compression. It bounds the memory of a transfer, and how long the compression blocks the peer's thread. */
 const runBytes = 1024 * 1024
 
 const maxParallelLists = 8
@@ -220,28 +221,22 @@ export class Archive {
     }
   }
 
-  /** Begins a chain with the bytes of a backup file, whose data ends at `end`. */
+  /** Begins a chain with the bytes of a backup file, whose data ends at `end`. Needs each chunk only until it asks for the next. */
   async uploadSnapshot(
     backup: AsyncIterable<Uint8Array>,
     start: Pick<Chain, 'end' | 'generation' | 'upToMs'>,
   ): Promise<Chain> {
     const id = chainIdOf(start.upToMs, start.generation, this.#random() % 2 ** 32)
-    let [chunks, bytes, number] = [[] as Uint8Array[], 0, 0]
-    // One part is compressed and sent while the next is read.
+    let number = 0
+    // One part is sent while the next is read and compressed.
     let sending = Promise.resolve()
-    const send = async (isLast: boolean): Promise<void> => {
-      await sending
-      sending = this.#put(partKey(id, start.end.last, (number += 1), isLast), chunks)
-      sending.catch(() => undefined)
-      ;[chunks, bytes] = [[], 0]
-    }
     try {
-      for await (const chunk of backup) {
-        if (bytes >= partBytes) await send(false)
-        chunks.push(chunk)
-        bytes += chunk.length
+      for await (const { bytes, isLast } of partsOf(backup)) {
+        const packed = await this.compression.pack(bytes)
+        await sending
+        sending = this.#put(partKey(id, start.end.last, (number += 1), isLast), packed)
+        sending.catch(() => undefined)
       }
-      await send(true)
       await sending
     } catch (error) {
       // Each attempt has another id, so its parts would pile up. Retention deletes those that stay.
@@ -265,7 +260,7 @@ export class Archive {
       const pages = (await log.read(chain.end.last, runBytes)).filter(({ last }) => last <= upTo)
       if (pages.length === 0) return chain
       const run = packRun(chain, pages, upToMs)
-      await this.place.put(run.key, run.bytes)
+      await this.#put(run.key, run.bytes)
       chain = run.chain
     }
     return { ...chain, upToMs }
@@ -287,6 +282,7 @@ export class Archive {
       const run = packRun(chain, some, upToMs)
       if (!place.putFenced) await place.put(run.key, run.bytes)
       else if (!(await place.putFenced(run.key, run.bytes, version))) return null
+      this.#onStored(run.bytes)
       chain = run.chain
     }
     return place.putFenced || (await place.getVersioned(headKey))?.version === version
@@ -386,8 +382,17 @@ export class Archive {
     await this.place.deleteFolder?.(folderOf(id)).catch(() => undefined)
   }
 
-  async #put(key: string, chunks: readonly Uint8Array[]): Promise<void> {
-    await this.place.put(key, await this.compression.pack(Buffer.concat(chunks)))
+  async #put(key: string, packed: Uint8Array): Promise<void> {
+    await this.place.put(key, packed)
+    this.#onStored(packed)
+  }
+
+  /**
+   * Frees the output of a compression, which has waited long enough to need a full garbage collection. Only call this after a
+   * success: a request that has timed out may still be sent.
+   */
+  #onStored({ buffer }: Uint8Array): void {
+    if (this.place.copiesBytes === true && buffer.byteLength > Buffer.poolSize) freeBuffer(buffer)
   }
 }
 

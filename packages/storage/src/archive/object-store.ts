@@ -33,6 +33,8 @@ export interface ObjectStore {
         readonly isMoveTarget: boolean
       }
     | undefined
+  /** True if nothing reads the bytes of a `put` or `putFenced` once it has resolved, so that the caller may free them. */
+  readonly copiesBytes?: boolean | undefined
   /** Returns `null` if the object does not exist. */
   get(key: string, signal?: AbortSignal): Promise<Uint8Array | null>
   /** Reads several objects in one request, if the object store can. */

@@ -15,6 +15,7 @@
 import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import type { EnsembleId, Member, PeerId, Zxid } from '@conclave/core/internal'
+import { freeBuffer } from '@conclave/runtime'
 import type { SnapshotReader } from '../snapshot/snapshot.ts'
 import { withLength } from '../snapshot/snapshot-transfer.ts'
 
@@ -54,10 +55,14 @@ export interface BackupOrigin {
   readonly takenMs: number
 }
 
-/** Yields the bytes of a backup, at most about 256 KiB at a time. The caller closes the reader. */
+/**
+ * Yields the bytes of a backup, at most about 256 KiB at a time. The caller closes the reader. Bytes that are `lent` are freed as
+ * soon as the caller asks for the next.
+ */
 export async function* packBackup(
   reader: SnapshotReader,
   origin: BackupOrigin,
+  ownership: 'given' | 'lent' = 'given',
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const hash = createHash('sha256')
   const hashed = (bytes: Uint8Array): Uint8Array => {
@@ -69,6 +74,7 @@ export async function* packBackup(
     const { bytes, last } = await reader.read()
     isLast = last
     yield hashed(withLength(bytes))
+    if (ownership === 'lent') freeBuffer(bytes.buffer)
   }
   const end = hashed(Buffer.alloc(numberBytes))
   yield Buffer.concat([end, hash.digest()])

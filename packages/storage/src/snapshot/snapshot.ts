@@ -18,7 +18,7 @@ export interface SnapshotReader {
   readonly summary: SnapshotSummary
   /**
    * Returns the next chunk, of at most about 256 KiB. `last` is true for the final one, which is returned only if
-   * all records match the summary. Throws `CorruptionError`.
+   * all records match the summary. The caller owns the chunk's whole buffer. Throws `CorruptionError`.
    */
   read(): Promise<{ readonly bytes: Uint8Array; readonly last: boolean }>
   close(): Promise<void>

@@ -1,4 +1,5 @@
 /** B12: appends to a chain, and the tail that a claimant finds. */
+import { randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import {
   advanceZxid,
@@ -158,4 +159,45 @@ test('a listing that lacks a finished write is refused', async () => {
   place.list = () => Promise.resolve([])
 
   await expect(archive.checkProbeIsListed()).rejects.toThrow('strongly consistent listings')
+})
+
+describe('the buffer of a large object', () => {
+  /** Records what it is given, as a request in flight would hold it. */
+  class WatchedStore extends FencedStore {
+    copiesBytes = true
+    isDown = false
+    readonly given: Uint8Array[] = []
+
+    override async put(key: string, bytes: Uint8Array): Promise<void> {
+      if (bytes.length > 100_000) this.given.push(bytes)
+      if (this.isDown) throw new Error('no answer')
+      await super.put(key, new Uint8Array(bytes))
+    }
+  }
+
+  /** Uploads a snapshot and appends a run. Returns whether each was freed. */
+  async function freedWith(settings: Partial<WatchedStore>): Promise<boolean[]> {
+    const place = new WatchedStore()
+    const { archive, chain, version } = await owned(place)
+    Object.assign(place, settings)
+    const page = { ...pagesAfter(start, 1)[0]!, bytes: randomBytes(200_000) }
+    await Promise.allSettled([
+      archive.uploadSnapshot(Readable.from([page.bytes]), chain),
+      archive.append(chain, [page], 2_000, version),
+    ])
+    expect(page.bytes).toHaveLength(200_000)
+    return place.given.map(({ length }) => length === 0)
+  }
+
+  test('is freed once the place has copied it', async () => {
+    expect(await freedWith({})).toEqual([true, true])
+  })
+
+  test('stays if the place may keep it', async () => {
+    expect(await freedWith({ copiesBytes: false })).toEqual([false, false])
+  })
+
+  test('stays after a failure, because the request may still be sent', async () => {
+    expect(await freedWith({ isDown: true })).toEqual([false, false])
+  })
 })

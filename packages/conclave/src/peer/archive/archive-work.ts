@@ -206,12 +206,8 @@ export class ArchiveWork {
       return archive.uploadLog(log, effect.chain, effect.upTo, upToMs)
     const reader = await openReader()
     try {
-      const backup = packBackup(reader, {
-        ensembleId: core.inspect().ensembleId,
-        peerId: core.id,
-        takenMs: upToMs,
-      })
-      const chain = await archive.uploadSnapshot(backup, {
+      const origin = { ensembleId: core.inspect().ensembleId, peerId: core.id, takenMs: upToMs }
+      const chain = await archive.uploadSnapshot(packBackup(reader, origin, 'lent'), {
         end: reader.summary.end,
         generation: effect.generation,
         upToMs,
