@@ -9,6 +9,7 @@ import {
   checkHoldCall,
   contend,
   holdKeys,
+  tryInTable,
   type CheckedHoldCall,
   type HoldCall,
   type LockRequest,
@@ -297,11 +298,15 @@ export class AppLocks {
     this.#reconnecting.admission.refuseIfFull(what, mode === 'try')
     return this.#reconnecting.owning(what, async () => {
       const locks = await this.#admit({ what, path }, call, mode, (wait) =>
-        takeAll(names, (name, lost) => {
-          const entry = outer.get(name)
-          if (entry?.isOver === false) return this.#reenter(entry, wait)
-          return this.#take(this.named(name), wait, lost)
-        }),
+        takeAll(
+          names,
+          (name, lost) => {
+            const entry = outer.get(name)
+            if (entry?.isOver === false) return this.#reenter(entry, wait)
+            return this.#take(this.named(name), wait, lost)
+          },
+          (others, { session }, lost) => this.#tryEach(others, session, wait, lost),
+        ),
       )
       if (locks === undefined) return undefined
       const signal = signalOfAll(locks)
@@ -395,9 +400,7 @@ export class AppLocks {
     let waiting: LinkedSignal | undefined
     const taking = deadline.during((signal) => {
       waiting = signal
-      binding?.cancelAtLoss(signal, (error) => binding.isRunning && signal.abort(error))
-      if (lost?.aborted === true) signal.abort(lost.reason)
-      else if (lost !== undefined) signal.onRelease(listen(lost, () => signal.abort(lost.reason)))
+      abortAtLoss(signal, binding, lost)
       return inSession(reconnecting, signal, (session) => contend(requestIn(session), signal, turn))
     })
     const asker = { isQueued: () => endQueued !== undefined, waiting }
@@ -414,6 +417,28 @@ export class AppLocks {
     } finally {
       endQueued?.()
     }
+  }
+
+  /** Takes those of the locks that the table can grant at once. `#take` meets the obstacle of any other again, and explains it. */
+  #tryEach(
+    names: readonly string[],
+    session: Session,
+    { mode, deadline }: Wait,
+    lost: Abortable,
+  ): Promise<(Holding | undefined)[]> {
+    const { bindings, longWaits } = this.#reconnecting
+    const binding = bindings.current()
+    // One wait for all, because each would be charged to the deadline.
+    return deadline.during((signal) => {
+      abortAtLoss(signal, binding, lost)
+      const tries = names.map(async (name) => {
+        const { what, requestIn } = this.named(name)
+        const held = await tryInTable(requestIn(session), signal)
+        if (held !== undefined && mode === 'wait') longWaits.onPassed(what)
+        return held
+      })
+      return Promise.all(tries.map((one) => one.catch(() => undefined)))
+    })
   }
 
   /** Re-enters a held lock, after earlier reentrant calls have left. */
@@ -448,6 +473,13 @@ export class AppLocks {
   #pathOf(kind: string, name: string): string {
     return childPath(childPath(this.#path, kind), encodeName(name, `one of the ${kind}`))
   }
+}
+
+/** Ends a wait if the calling callback loses its ownership, or the call one of its locks. */
+function abortAtLoss(signal: LinkedSignal, binding: Binding | undefined, lost?: Abortable): void {
+  binding?.cancelAtLoss(signal, (error) => binding.isRunning && signal.abort(error))
+  if (lost?.aborted === true) signal.abort(lost.reason)
+  else if (lost !== undefined) signal.onRelease(listen(lost, () => signal.abort(lost.reason)))
 }
 
 /** Throws `BAD_OPTION`. */

@@ -1,6 +1,9 @@
 /**
  * Acquires several locks for one callback. Every process acquires them in name order, which prevents deadlock. If a
  * lock is lost while waiting for a later one, all are released, and the acquisition starts over.
+ *
+ * The first lock decides between calls with the same names. The others are then usually free, so one round trip tries them all.
+ * Invariant: a call never waits for a lock while it holds a later one.
  */
 import { CoordinationError } from '@conclave/core'
 import { link, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
@@ -18,6 +21,13 @@ export interface HeldLocks {
 /** Acquires one lock; `lost` cancels the wait. Returns `undefined` if a non-blocking call finds the lock taken. */
 type Take = (name: string, lost: Abortable) => Promise<Held | undefined>
 
+/** Tries all these locks at once, in the session of `first`. Never waits for a holder, and never rejects. */
+type TryEach = (
+  names: readonly string[],
+  first: Held,
+  lost: Abortable,
+) => Promise<(Held | undefined)[]>
+
 /**
  * Acquires all locks, and returns them by name. If `take` returns `undefined` or rejects, releases all, and does the
  * same.
@@ -25,19 +35,24 @@ type Take = (name: string, lost: Abortable) => Promise<Held | undefined>
 export async function takeAll(
   names: readonly string[],
   take: Take,
+  tryEach: TryEach,
 ): Promise<ReadonlyMap<string, Held> | undefined> {
   // Sort by UTF-16 code units, independent of the locale. Other releases rely on this order.
   const sorted = [...new Set(names)].sort()
   for (;;) {
     const locks = new Map<string, Held>()
     const lost = link()
+    /** The locks that were tried together, and whose turn in this loop has not come yet, the last first. */
+    let ahead: Held[] = []
     try {
       for (const name of sorted) {
-        const held = await take(name, lost)
+        const held = ahead.pop() ?? (await take(name, lost))
         if (held === undefined) break
         locks.set(name, held)
         if (held.ending.aborted) lost.abort(held.ending.reason)
         else lost.onRelease(held.ending.onAbort(() => lost.abort(held.ending.reason)))
+        if (locks.size === 1 && sorted.length > 2)
+          ahead = (await upToGap(await tryEach(sorted.slice(1), held, lost))).reverse()
       }
       if (locks.size === sorted.length && !lost.aborted) return locks
     } catch (error) {
@@ -52,6 +67,13 @@ export async function takeAll(
     await releaseAll([...locks.values()])
     if (!lost.aborted) return undefined
   }
+}
+
+/** Returns the locks before the first that is missing, and releases those after it. */
+async function upToGap(tried: readonly (Held | undefined)[]): Promise<Held[]> {
+  const locks = tried.filter((held) => held !== undefined)
+  if (locks.length < tried.length) await releaseAll(locks.splice(tried.indexOf(undefined)))
+  return locks
 }
 
 /** Releases the locks after `writes`, and together, so that the call waits once for a quorum. */

@@ -99,6 +99,17 @@ export function contend(
     : withTable(table, request, signal, turn)
 }
 
+/** Takes a lock if it is in the table, and free. The calls of one tick reach the leader together. */
+export async function tryInTable(
+  request: LockRequest,
+  signal: LinkedSignal,
+): Promise<Holding | undefined> {
+  const { table } = request.queue
+  const entrance = table && new TableEntrance(table, request, false)
+  if (entrance?.isWorthTrying !== true) return undefined
+  return enterAndOwn(request, signal, { waits: false, timeoutMs: undefined }, entrance)
+}
+
 /** Takes a lock that may be in the table. A folder that has switched to the table refuses znodes, and only such a one has entries. */
 async function withTable(
   table: TableClient,

@@ -1,6 +1,7 @@
 import type { App } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { TableLease } from '../../src/lock/table/table-lease.ts'
 import { memberOf, serve } from '../members-of.ts'
 
 const reentrant = { reentrant: true }
@@ -48,6 +49,46 @@ describe('a lock of several names', () => {
     await held.release()
 
     await expect(both).rejects.toMatchObject({ code: 'LOCK_LOST', result: false })
+  })
+
+  test('needs three round trips for any number of free locks', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const names = Array.from({ length: 100 }, (_, at) => `n${at}`)
+    await app.lock('first', () => 1)
+    using batches = vi.spyOn(TableLease.prototype, 'onSent')
+
+    const ran = await app.tryLockAll(names, ({ owner }) => names.map((name) => owner(name).token))
+
+    expect(ran?.result).toHaveLength(100)
+    expect(batches).toHaveBeenCalledTimes(3)
+  })
+
+  test('holds no later lock while it waits, and none after a refusal', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+    const names = ['a', 'b', 'c', 'd', 'e']
+    const areFree = () => Promise.all(names.map((name) => isFree(other.app, name)))
+    const held = await other.app.acquire('c')
+    expect(await app.tryLockAll(names, () => 1)).toBeUndefined()
+    expect(await areFree()).toEqual([true, true, false, true, true])
+
+    const all = app.lock(names, areFree)
+    await group.advance(100)
+    expect(await areFree()).toEqual([false, false, false, true, true])
+    await held.release()
+
+    expect(await all).toEqual([false, false, false, false, false])
+    expect(await areFree()).toEqual([true, true, true, true, true])
+  })
+
+  test('leaves none behind if the session may not hold so many', async () => {
+    await using group = await ensemble({ peers: 1, limits: { maxSessionEphemerals: 8 } })
+    const { app } = await memberOf(group)
+    const names = Array.from({ length: 12 }, (_, at) => `n${at}`)
+
+    await expect(app.lock(names, () => 1)).rejects.toThrow(/maxSessionEphemerals/)
+    for (const name of names) expect(await isFree(app, name)).toBe(true)
   })
 
   test('refuses bad names before it takes a lock', async () => {
