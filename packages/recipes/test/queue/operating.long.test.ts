@@ -104,6 +104,29 @@ test('errors are grouped and counted, and the jobs of one are listed and retried
   expect(await queue.clear({ state: 'failed', error })).toBe(30)
 })
 
+test.each([
+  { count: 1_000, bytes: 100, maxWrites: 4 },
+  { count: 12, bytes: 200_000, maxWrites: 6 },
+])('retryAll keeps the data of $count jobs, in $maxWrites writes', async (sizes) => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const queue = app.queue<string>('q')
+  const texts = range(sizes.count).map((at) => String(at).padEnd(sizes.bytes, '.'))
+  await queue.addAll(texts.map((data) => ({ data })))
+  const failing = queue.work(({ fatal }) => Promise.reject(fatal('no template')))
+  await group.advance(5_000)
+  await failing.stop()
+  const writes = vi.spyOn(await app.session(), 'txn')
+
+  expect(await queue.retryAll()).toBe(sizes.count)
+
+  expect(writes.mock.calls.length).toBeLessThanOrEqual(sizes.maxWrites)
+  const seen: string[] = []
+  queue.work(({ data }) => void seen.push(data))
+  await group.advance(5_000)
+  expect(seen).toEqual(texts)
+})
+
 test('a job that was seen is not confused with a later one that has its id', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)

@@ -55,11 +55,16 @@ import {
 import { asPendingWrite } from '../../support/calls/binding.ts'
 
 const batchesPerClear = 128
-/** The other calls of this process wait behind so many retries at most. */
-const retriesAtOnce = 32
+/** The other calls of this process wait behind so many retries at most, beyond the first. */
+const retriesAtOnce = { count: 512, readBytes: 512 * 1024 }
 /** `delete` gives up if other processes keep using the queue. */
 const maxDeleteRounds = 10
 const limitBounds = { min: 1, max: 1_000, what: 'a number of jobs' }
+
+interface FoundJob extends SeenJob {
+  /** Its share of what a retry of the selected jobs must read. */
+  readonly readBytes: number
+}
 
 export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Result> {
   const { state } = link
@@ -193,13 +198,28 @@ async function retryAll(link: QueueLink, options: RetryAllOptions = {}): Promise
   const found = await findBatches(link, what, limits(), isSelected)
   const jobs = found.names.flatMap((name) => found.jobs.get(name) ?? [])
   let count = 0
-  for (let at = 0; at < jobs.length; at += retriesAtOnce) {
-    const retries = jobs
-      .slice(at, at + retriesAtOnce)
-      .map(async (job) => link.submit(what, ifStill(job, retryJob), limits()))
+  for (const some of retriedTogether(jobs)) {
+    const retries = some.map(async (job) =>
+      link.submit(what, { ...ifStill(job, retryJob), readBytes: job.readBytes }, limits()),
+    )
     count += (await Promise.all(retries)).filter(Boolean).length
   }
   return count
+}
+
+function* retriedTogether(jobs: readonly FoundJob[]): Generator<FoundJob[], void> {
+  let [some, bytes] = [[] as FoundJob[], 0]
+  for (const job of jobs) {
+    const isFull =
+      some.length === retriesAtOnce.count || bytes + job.readBytes > retriesAtOnce.readBytes
+    if (isFull && some.length > 0) {
+      yield some
+      ;[some, bytes] = [[], 0]
+    }
+    some.push(job)
+    bytes += job.readBytes
+  }
+  yield some
 }
 
 async function deleteQueue(link: QueueLink, options: QueueDeleteOptions = {}): Promise<boolean> {
@@ -294,17 +314,25 @@ function findBatches(
   what: string,
   call: Call,
   isSelected: Selection,
-): Promise<{ names: string[]; jobs: Map<string, SeenJob[]> }> {
+): Promise<{ names: string[]; jobs: Map<string, FoundJob[]> }> {
   return link.state.host.sessions.reading(what, call, (signal) =>
     readIn(link, signal, async (reading) => {
       const { session, layout, nowMs } = reading
-      const found = new Map<string, SeenJob[]>()
+      const found = new Map<string, FoundJob[]>()
       await session.sync({ signal })
-      await forEachBatch(session, layout, reading, ({ name: batch, jobs, createdMs: addedMs }) => {
-        for (const job of jobs.filter((one) => isSelected(one, addedMs, nowMs))) {
+      await forEachBatch(session, layout, reading, (stored) => {
+        const { name: batch, jobs, createdMs: addedMs, bytes, textBytes } = stored
+        const selected = jobs.filter((one) => isSelected(one, addedMs, nowMs))
+        for (const job of selected) {
+          const readBytes = (bytes + textBytes) / selected.length + (job.dataBytes ?? 0)
           const [seen, state] = [found.getOrInsert(batch, []), stateOf(job, addedMs, nowMs)]
           if (state !== undefined)
-            seen.push({ id: idOf({ job, place: { batch, at: job.at } }), state, addedMs })
+            seen.push({
+              id: idOf({ job, place: { batch, at: job.at } }),
+              state,
+              addedMs,
+              readBytes,
+            })
         }
       })
       return { names: [...found.keys()].sort(), jobs: found }

@@ -51,6 +51,8 @@ export interface Change<Result = unknown> {
   readonly id?: string
   readonly needsData?: boolean
   readonly batch?: string
+  /** With `needsData`: about how much must be read for it, if the caller has seen the job. */
+  readonly readBytes?: number
   /** A worker's state of `batch` from this zxid on saves the read. */
   readonly zxid?: number
   /** True if it goes by `bytes` of its context, although it adds no job. */

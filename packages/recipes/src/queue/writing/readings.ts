@@ -1,5 +1,5 @@
 /** Reads what the changes of one transaction need to know. */
-import type { Session } from '@conclave/core'
+import type { ReadResult, Session } from '@conclave/core'
 import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
 import { jobAt } from '../format/job-batch.ts'
 import { dataIn, dataPathOf, readIds, readBatches, type Batches } from '../reading/batches.ts'
@@ -47,10 +47,13 @@ export async function read(
   for (const [name, batch] of await readBatches(session, layout, unread)) batches.set(name, batch)
 
   const data = new Map<string, Uint8Array>()
+  // The jobs of a batch share a znode.
+  const znodes = new Map<string, Promise<ReadResult | undefined>>()
   const readData = async (place: JobPlace): Promise<void> => {
     const job = jobOf(place)
     if (job?.state !== 'failed') return
-    const znode = await session.find(dataPathOf(layout, place, job))
+    const path = dataPathOf(layout, place, job)
+    const znode = await znodes.getOrInsertComputed(path, () => session.find(path))
     // The batch may have been compacted since it was read.
     const found = znode
       ? dataIn(znode.data, job)

@@ -28,8 +28,10 @@ import { noReadings, read, type Readings } from './readings.ts'
 import { withoutOperation } from './refusals.ts'
 import { UnansweredAdds } from './unanswered-adds.ts'
 
-/** The calls of one transaction have at most this many jobs, and beyond the first call this much data. */
-export const transactionLimits = { jobCount: 1_024, bytes: 256 * 1024, retryCount: 16 }
+/** The calls of one transaction have at most this many jobs, and beyond the first call this much data to write and to read. */
+export const transactionLimits = { jobCount: 1_024, bytes: 256 * 1024, readBytes: 512 * 1024 }
+/** What the retry of an unknown job is taken to read, so that 16 share a transaction. */
+const guessedReadBytes = transactionLimits.readBytes / 16
 /** A caller that repeats a refused add would otherwise starve the event loop. */
 const maxPassesWithoutWrite = 100
 
@@ -256,8 +258,12 @@ export class QueueWriter implements BatchWriter<Change, unknown> {
     const results = new Map<Call, unknown>()
     const waiting = calls.filter(({ call }) => !call.isSettled)
     if (!this.#isCallsFirst) for (const plan of plans) plan.planEnds()
+    // The size of a job that is retried is known only from the readings, so it counts as the largest of them.
+    const retryBytes = readings.data
+      .values()
+      .reduce((most, { length }) => Math.max(most, length), 0)
     for (const one of waiting) {
-      if (!draft.hasRoomFor(writtenBytesOf(one.item, readings))) break
+      if (!draft.hasRoomFor(one.item.needsData === true ? retryBytes : one.item.bytes)) break
       const result = one.item.apply(draft, context)
       if (result === deferred) break
       results.set(one, result)
@@ -377,22 +383,17 @@ function isCancellation(error: unknown): boolean {
 
 function nextCallsOf(waiting: readonly Call[]): Call[] {
   const calls: Call[] = []
-  let [jobCount, bytes, retryCount] = [0, 0, 0]
+  let [jobCount, bytes, readBytes] = [0, 0, 0]
   for (const one of waiting) {
     jobCount += one.item.adds?.length ?? 1
     bytes += one.item.bytes
-    retryCount += Number(one.item.needsData === true)
+    if (one.item.needsData === true) readBytes += one.item.readBytes ?? guessedReadBytes
     const isOver =
       jobCount > transactionLimits.jobCount ||
       bytes > transactionLimits.bytes ||
-      retryCount > transactionLimits.retryCount
+      readBytes > transactionLimits.readBytes
     if (isOver && calls.length > 0) break
     calls.push(one)
   }
   return calls
-}
-
-/** The size of a job that is retried is known only from the readings, so it counts as the largest of them. */
-function writtenBytesOf({ bytes, needsData }: Change, { data }: Readings): number {
-  return needsData === true ? Math.max(0, ...Array.from(data.values(), (one) => one.length)) : bytes
 }
