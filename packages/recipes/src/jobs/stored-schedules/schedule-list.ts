@@ -97,12 +97,25 @@ export async function listPlans<Data = unknown>(
   integerOption(limit, 'limit', limitBounds)
   const from = after === undefined ? { bucket: 0, name: '' } : placeOfKey(after)
   let paths: string[] = []
-  for (let bucket = from.bucket; bucket < bucketCount && paths.length <= limit; bucket += 1) {
+  const pathsIn = async (bucket: number): Promise<string[]> => {
     const folder = bucketPath(path, bucket)
     // Later reads of the session are at least as fresh as the first.
     const names = (await childrenOf(session, folder, bucket === from.bucket ? first : call)).sort()
     const later = names.filter((name) => bucket > from.bucket || name > from.name)
-    paths = paths.concat(later.slice(0, limit + 1).map((name) => childPath(folder, name)))
+    return later.slice(0, limit + 1).map((name) => childPath(folder, name))
+  }
+  // Few schedules leave most buckets empty, so each round lists twice as many as the last.
+  for (
+    let [next, count] = [from.bucket, 1];
+    next < bucketCount && paths.length <= limit;
+    count *= 2
+  ) {
+    const buckets = Array.from(
+      { length: Math.min(count, bucketCount - next) },
+      (_, at) => next + at,
+    )
+    paths = paths.concat(...(await Promise.all(buckets.map(pathsIn))))
+    next += count
   }
   const schedules: StoredPlan<Data>[] = []
   const local = { ...call, read: 'local' } as const

@@ -1,6 +1,6 @@
 import { listPlans, overview, type PlanRun } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { memberOf, serve } from '../../members-of.ts'
 
 const root = '/shop/schedules/r'
@@ -37,6 +37,23 @@ describe('stored schedules', () => {
       lastRun: { state: 'done', plannedAt: date, attempt: 1 },
     })
     expect((await overview(await app.session())).jobs).toEqual([])
+  })
+
+  test('are listed in few round trips, even if most buckets are empty', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const plans = app.schedules('r')
+    await plans.set('only', '@daily')
+    const session = await app.session()
+    const children = session.children.bind(session)
+    let [openCount, tripCount] = [0, 0]
+    vi.spyOn(session, 'children').mockImplementation((path, options) => {
+      if ((openCount += 1) === 1) tripCount += 1
+      return children(path, options).finally(() => (openCount -= 1))
+    })
+
+    expect((await plans.list()).plans).toMatchObject([{ key: 'only' }])
+    expect(tripCount).toBe(7)
   })
 
   test('are listed in pages, each schedule once', async () => {
