@@ -7,5 +7,6 @@ await runNamed('bench', {
   direct: ['bench/direct.ts', 'direct channels'],
   transactions: ['bench/transactions.ts', 'jobs in SQL transactions'],
   operating: ['bench/operating.ts', "an operator's reads of a full queue"],
+  lone: ['bench/lone.ts', 'the cost of a write, a lock and a job at 20 a second'],
   pair: ['bench/pair.ts', 'the pauses of two replicas'],
 })
