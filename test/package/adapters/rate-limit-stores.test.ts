@@ -152,6 +152,17 @@ test('a full exact store counts further keys as the default store does, and evic
   expect(errors).toMatchObject([{ code: 'LIMIT_EXCEEDED' }])
 })
 
+test('without a relay, a store must be exact, and rejects the keys beyond maxKeys', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(() => group.peer(1).session(), '/shop', { clock: group.clock })
+  expect(() => expressRateLimitStore(app, 'api')).toThrow('pass exact: true')
+  const store = expressRateLimitStore(app, 'api', { exact: true, maxKeys: 1 })
+  store.init({ limit: 2, windowMs: 60_000 })
+  await store.increment('ada')
+
+  await expect(store.increment('alan')).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
+})
+
 test.each([5, () => 5])(
   'simultaneous requests at two replicas stop at the limit %s',
   async (limit) => {

@@ -161,19 +161,15 @@ function lockCalls(name: string): Calls {
   }
 }
 
-function limiterCalls(name: 'exact' | 'local'): Calls {
-  return callsOf(
-    `${name} limiter`,
-    ({ app }) => app.limiter(name, { ...rate, exact: name === 'exact' }),
-    {
-      ready: (limiter, call) => limiter.ready(call),
-      take: (limiter, call) => limiter.take('k', call),
-      wait: (limiter, call) => limiter.wait('k', call),
-      peek: (limiter, call) => limiter.peek('k', call),
-      giveBack: (limiter, call) => limiter.giveBack('k', call),
-      reset: (limiter, call) => limiter.reset('k', call),
-    },
-  )
+function limiterCalls(): Calls {
+  return callsOf('exact limiter', ({ app }) => app.limiter('exact', rate), {
+    ready: (limiter, call) => limiter.ready(call),
+    take: (limiter, call) => limiter.take('k', call),
+    wait: (limiter, call) => limiter.wait('k', call),
+    peek: (limiter, call) => limiter.peek('k', call),
+    giveBack: (limiter, call) => limiter.giveBack('k', call),
+    reset: (limiter, call) => limiter.reset('k', call),
+  })
 }
 
 const controls = {
@@ -189,8 +185,7 @@ const update = (value: Value<string>, call: Call) => value.update((text) => `${t
 export const timedCalls: Calls = {
   ...lockCalls('free'),
   ...lockCalls('taken'),
-  ...limiterCalls('exact'),
-  ...limiterCalls('local'),
+  ...limiterCalls(),
   ...callsOf('app', ({ app }) => app, {
     ready: (app, call) => app.ready(call),
     session: (app, call) => app.session(call),

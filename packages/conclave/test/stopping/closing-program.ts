@@ -43,7 +43,6 @@ const calls: ((name: string) => Promise<unknown>)[] = [
   (name) => app.cache(`/shop/${name}`),
   (name) => app.limiter(name, { limit: 1, perMs: 200 }).take('key'),
   (name) => app.limiter(name, { limit: 1, perMs: 200 }).wait('key'),
-  (name) => app.limiter(`local ${name}`, { limit: 9, perMs: 9_000, exact: false }).take('key'),
   (name) => bills.set(name, '0 0 1 1 *'),
   (name) => app.queue(name).add(1),
   (name) => app.queue(name).addAll([{ data: 1 }]),
@@ -61,6 +60,7 @@ const calls: ((name: string) => Promise<unknown>)[] = [
 ]
 if (hasRelay) {
   calls.push(
+    (name) => app.limiter(`local ${name}`, { limit: 9, perMs: 9_000, exact: false }).take('key'),
     (name) => app.channels(`direct ${name}`, { direct: true }).subscribe('news', () => undefined),
     (name) => app.channels(`direct ${name}`, { direct: true }).publish('news', 1),
     (name) => app.channels(`direct ${name}`, { direct: true }).subscriberCount('news'),

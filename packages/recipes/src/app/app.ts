@@ -608,7 +608,7 @@ export class App<Peer = any> implements AsyncDisposable {
   /**
    * Returns a rate limit for each key, over all members:
    * `await app.limiter('search', { limit: 100, perMs: 60_000 }).take(ip)`. Throws `BAD_OPTION` if this app has used the
-   * name with another `perMs`.
+   * name with another `perMs`, and `UNIMPLEMENTED` for `exact: false` if it has joined through `zk://` or a function.
    */
   limiter(name: string, options: LimiterOptions): Limiter {
     const limiter = this.#limiter(name, options)

@@ -19,7 +19,6 @@ import { nameOf } from '../table/layout.ts'
 import type { Table, Tables } from '../table/table.ts'
 import {
   extensionOf,
-  type Admission,
   type LimiterRequest,
   type Counts,
   type Hit,
@@ -34,7 +33,6 @@ import { asPendingWrite } from '../support/calls/binding.ts'
 interface Shared {
   readonly taker: Taker
   readonly waitQueues: Counts['waitQueues']
-  readonly admitWaiters: Counts['admitWaiters']
 }
 
 const shared = new WeakMap<Table, Shared>()
@@ -60,11 +58,7 @@ export class ExactCounts implements Counts {
     return this.#shared.waitQueues
   }
 
-  get admitWaiters(): Counts['admitWaiters'] {
-    return this.#shared.admitWaiters
-  }
-
-  take(request: LimiterRequest): Promise<Admission> {
+  take(request: LimiterRequest): Promise<Usage> {
     const { latestMs } = this.#tables.use(this.#name, this.#path).reader.clock
     return this.#change('take', request, this.#shared.taker.take(this.#adds, request, latestMs))
   }
@@ -123,7 +117,6 @@ export class ExactCounts implements Counts {
     const own = shared.get(table) ?? {
       taker: new Taker(table.reader.context.entropy),
       waitQueues: new Map(),
-      admitWaiters: new Map(),
     }
     shared.set(table, own)
     return own

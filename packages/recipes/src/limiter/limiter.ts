@@ -20,7 +20,6 @@ import { checkKey } from '../table/layout.ts'
 import { capacityOf, type SizeLimits, type Tables } from '../table/table.ts'
 import {
   maxWindowMs,
-  type Admission,
   type LimiterRequest,
   type Counts,
   type Hit,
@@ -33,8 +32,6 @@ import { ExactCounts } from './exact-counts.ts'
 import type { LocalLimiters } from './local-limiters.ts'
 
 const limitBounds = { min: 1, max: Number.MAX_SAFE_INTEGER, what: 'a number of takes' }
-/** How long `admit` waits for quota that is reserved for other processes, and how often it retries. */
-const admitWait = { maxMs: 1_000, retryMs: 20 }
 const takeKeys = ['cost', ...callKeys]
 
 /** Options of a limiter. Use the same options in all processes. */
@@ -46,7 +43,7 @@ export interface LimiterOptions extends SizeLimits {
   /**
    * With `false`, the processes count in memory, and agree without the log. A call needs no quorum, and the limit holds
    * between the processes that are in contact. Beyond `maxKeys` it forgets the keys that have taken least, and `maxBytes`
-   * does not apply. Default: true.
+   * does not apply. An app that has joined through `zk://` or a function refuses `false`. Default: true.
    */
   readonly exact?: boolean | undefined
   /**
@@ -119,27 +116,9 @@ export class Limiter {
     return takeOf(await this.#counts.take(this.#requestOf(key, options)))
   }
 
-  /**
-   * @internal Takes 1 for an HTTP request.
-   *
-   * Beside a process without a relay, those that compete for a key take turns, so a take can be refused although quota is free.
-   * The refusal reports the free quota as `sharedRoom`. To avoid a needless 429, the request then waits and retries: with
-   * 3 units free, up to 3 requests wait. A request whose wait times out returns its last refusal, with `sharedRoom`.
-   */
-  async admit(key: string, call?: Call): Promise<Admission> {
-    const request = this.#requestOf(key, call)
-    for (let waitedMs = 0; ; waitedMs += admitWait.retryMs) {
-      const taken = await this.#counts.take(request)
-      if (!taken.sharedRoom || waitedMs >= admitWait.maxMs) return taken
-      const { admitWaiters } = this.#counts
-      const waiterCount = admitWaiters.get(key) ?? 0
-      if (waiterCount >= taken.sharedRoom) return { ...taken, sharedRoom: 0 }
-      admitWaiters.set(key, waiterCount + 1)
-      await this.#sessions.clock.sleep(admitWait.retryMs)
-      const leftCount = (admitWaiters.get(key) ?? 1) - 1
-      if (leftCount > 0) admitWaiters.set(key, leftCount)
-      else admitWaiters.delete(key)
-    }
+  /** @internal Takes 1 for an HTTP request, whose headers also need `resetMs`. */
+  async admit(key: string, call?: Call): Promise<Usage> {
+    return this.#counts.take(this.#requestOf(key, call))
   }
 
   /** @internal Counts in a fixed window, without refusing, for a framework that compares the count with its limit. */

@@ -1,7 +1,6 @@
 /**
  * The backend of a rate limiter with `exact: false`. Each take is decided from in-memory counts. relay/ keeps those exact
- * between the processes that are in contact (ADR 0081). log/ records them in a topic, for later processes, and for those
- * without a relay (ADR 0046).
+ * between the processes that are in contact (ADR 0081). log/ records them in a topic, for later processes (ADR 0046).
  *
  * Invariant: this process alone never exceeds a key's limit, whatever the other processes do, unless the key was
  * evicted.
@@ -16,7 +15,6 @@ import type { TableSessions } from '../table/table-context.ts'
 import { nameOf } from '../table/layout.ts'
 import {
   extensionOf,
-  type Admission,
   type LimiterRequest,
   type Counts,
   type Hit,
@@ -26,7 +24,6 @@ import {
 } from './counting/counts.ts'
 import { EarlyRefunds } from './early-refunds.ts'
 import { Exchange, pause, type ExchangeListener, type LimiterLocation } from './log/exchange.ts'
-import { Turns } from './log/turns.ts'
 import { costOf, deltasWithin, type Delta } from './counting/messages.ts'
 import type { Agreement } from './relay/agreement.ts'
 import { Carrier, type CarrierHost } from './relay/carrier.ts'
@@ -50,22 +47,21 @@ const maxMessageItems = 2_000
 
 export class LocalCounts implements Counts {
   readonly waitQueues: Counts['waitQueues'] = new Map()
-  readonly admitWaiters: Counts['admitWaiters'] = new Map()
   readonly #sessions: TableSessions
   readonly #tallies: Tallies
   readonly #exchange: Exchange
-  readonly #turns: Turns
-  readonly #agreement: Agreement | undefined
+  readonly #agreement: Agreement
   readonly #loaded: Promise<unknown>
   /** `undefined` once this process has read the topic. */
   #early: EarlyRefunds | undefined
+  /** Why the relay has refused this limiter. Without it the limit would not hold, so takes fail. */
+  #refusal: Error | undefined
 
-  /** `router` is `undefined` for an app without a relay. */
   constructor(
     sessions: TableSessions,
     location: LimiterLocation,
     maxKeys: number,
-    router: DirectRouter | undefined,
+    router: DirectRouter,
   ) {
     this.#sessions = sessions
     this.#tallies = new Tallies(maxKeys)
@@ -74,16 +70,10 @@ export class LocalCounts implements Counts {
       hasDeltas: () => this.#tallies.hasDue,
       blankTallies: () => this.#tallies.blank(),
       onClosing: () => this.#tallies.markAllDue(),
-      takeDeltas: (number) => this.#takeDeltas(number),
+      takeDeltas: () => this.#takeDeltas(),
       onMessage: (...message) => this.#onMessage(...message),
     }
-    const exchange = (this.#exchange = new Exchange(
-      sessions,
-      location,
-      listener,
-      router !== undefined,
-    ))
-    this.#turns = new Turns(exchange)
+    const exchange = (this.#exchange = new Exchange(sessions, location, listener))
     const host: CarrierHost = {
       id: exchange.id,
       nowMs: () => exchange.nowMs,
@@ -94,10 +84,10 @@ export class LocalCounts implements Counts {
       onOrphan: (delta, sentMs) => this.#merge(delta, sentMs, 'own'),
       hasReadTopic: () => this.#early === undefined,
     }
-    const carrier = router && new Carrier(sessions, router, location.name, host, this.#tallies)
-    this.#agreement = carrier?.agreement
+    const carrier = new Carrier(sessions, router, location.name, host, this.#tallies)
+    this.#agreement = carrier.agreement
     const read = exchange.caughtUp.then(() => this.#onTopicRead())
-    this.#loaded = Promise.all([read, carrier && this.#join(carrier)])
+    this.#loaded = Promise.all([read, this.#join(carrier)])
   }
 
   /** Stores digests instead of keys from now on. */
@@ -105,12 +95,11 @@ export class LocalCounts implements Counts {
     this.#tallies.hashNames()
   }
 
-  take(request: LimiterRequest): Admission | Promise<Admission> {
+  take(request: LimiterRequest): Usage | Promise<Usage> {
     return this.#agree(request, request.cost, request.rate.limit, (tally, nowMs) => {
       const { cost, rate } = request
       tally.window = undefined
-      const isHeldBack = this.#turns.mustHoldBack(tally, cost, nowMs)
-      if (tally.used + cost > rate.limit || isHeldBack) return this.#refuse(tally, cost, nowMs)
+      if (tally.used + cost > rate.limit) return this.#refuse(tally, cost, nowMs)
       this.#add(tally, cost, nowMs + rate.perMs)
       return usageOf(tally, 0, rate, nowMs)
     })
@@ -144,15 +133,16 @@ export class LocalCounts implements Counts {
     this.#giveBack(this.#tallyOf(request, this.#exchange.nowMs), request.cost)
   }
 
-  ready(call: Call | undefined): Promise<void> {
-    return this.#exchange.ready(this.#loaded, call)
+  async ready(call: Call | undefined): Promise<void> {
+    await this.#exchange.ready(this.#loaded, call)
+    if (this.#refusal !== undefined) throw this.#refusal
   }
 
   /** Resolves when this process has the takes of the others, or has given up on them. */
   async #join(carrier: Carrier): Promise<void> {
     const { clock, closing } = this.#sessions
-    const arrived = carrier.join().catch(() => {
-      if (!closing.aborted) this.#exchange.onNoRelay()
+    const arrived = carrier.join().catch((error: unknown) => {
+      if (!closing.aborted) this.#refusal = error as Error
     })
     await new Deadline({ timeoutMs: joinMs }, clock, 'ready').awaitAtMost(arrived)
   }
@@ -160,7 +150,7 @@ export class LocalCounts implements Counts {
   #onTopicRead(): void {
     for (const [delta, sentMs] of this.#early?.deferred ?? []) this.#merge(delta, sentMs, 'relay')
     this.#early = undefined
-    this.#agreement?.onProgress()
+    this.#agreement.onProgress()
   }
 
   #tallyOf({ key, rate, call }: LimiterRequest, nowMs: number): Tally {
@@ -177,11 +167,11 @@ export class LocalCounts implements Counts {
     limit: number | undefined,
     decide: (tally: Tally, nowMs: number) => T,
   ): T | Promise<T> {
+    if (this.#refusal !== undefined) throw this.#refusal
     const [agreement, exchange] = [this.#agreement, this.#exchange]
     const { nowMs } = exchange
     const tally = this.#tallyOf(request, nowMs)
-    if (agreement === undefined || agreement.mayDecide(tally, cost, limit))
-      return decide(tally, nowMs)
+    if (agreement.mayDecide(tally, cost, limit)) return decide(tally, nowMs)
     return new Promise((resolve, reject) => {
       agreement.ask(tally, cost, limit, () => {
         const decidedMs = exchange.nowMs
@@ -193,11 +183,11 @@ export class LocalCounts implements Counts {
 
   #add(tally: Tally, cost: number, endMs: number): void {
     tally.add(endMs, cost, 'own', tally.rate)
-    this.#agreement?.onTaken(tally, cost, endMs)
+    this.#agreement.onTaken(tally, cost, endMs)
     this.#maybePublish(tally)
     // A short window ends before the pause does.
     const { limit, perMs } = tally.rate
-    if (tally.used >= limit && perMs > pause.besideRelayMs) this.#exchange.hurry()
+    if (tally.used >= limit && perMs > pause.recordMs) this.#exchange.hurry()
   }
 
   #giveBack(tally: Tally, cost: number): void {
@@ -205,19 +195,13 @@ export class LocalCounts implements Counts {
     const published = tally.remove(cost, true)
     // A reset also clears the takes of other processes that this one has not heard of.
     tally.returned += cost === Infinity ? cost : published
-    tally.contention = undefined
-    this.#agreement?.onReturned(tally, cost === Infinity ? cost : used - tally.used)
+    this.#agreement.onReturned(tally, cost === Infinity ? cost : used - tally.used)
     this.#maybePublish(tally)
   }
 
-  #refuse(tally: Tally, cost: number, nowMs: number): Admission {
+  #refuse(tally: Tally, cost: number, nowMs: number): Usage {
     const usage = usageOf(tally, cost, tally.rate, nowMs)
-    if (this.#exchange.isCarrier) {
-      const refusal = this.#turns.refuse(tally, cost, usage, nowMs)
-      this.#maybePublish(tally)
-      return refusal
-    }
-    if (this.#agreement?.contacts.count === 1) return usage
+    if (this.#agreement.contacts.count === 1) return usage
     const spreadMs = Math.min(tally.rate.perMs * spread.part, spread.maxMs)
     const retryAfterMs =
       usage.retryAfterMs + Math.round(this.#sessions.entropy.fraction() * spreadMs)
@@ -236,14 +220,14 @@ export class LocalCounts implements Counts {
     return deltasWithin(maxUnloggedBytes, tallies, (tally) => tally.unpublishedDelta(nowMs))
   }
 
-  #takeDeltas(number: number): { deltas: Delta[]; isFull: boolean } {
-    const { nowMs, confirmedUpTo } = this.#exchange
+  #takeDeltas(): { deltas: Delta[]; isFull: boolean } {
+    const { nowMs } = this.#exchange
     const deltas: Delta[] = []
     let itemCount = 0
     for (const tally of this.#tallies.due()) {
       tally.expire(nowMs)
       if (!hasUnpublished(tally)) continue
-      const delta = tally.takeDelta(nowMs, number, confirmedUpTo)
+      const delta = tally.takeDelta(nowMs)
       deltas.push(delta)
       itemCount += 1 + delta[4].length / 2
       if (itemCount >= maxMessageItems) return { deltas, isFull: true }
@@ -258,17 +242,13 @@ export class LocalCounts implements Counts {
 
   /** Handles a message of the topic. */
   #onMessage(sender: string, number: number, sentMs: number, all: readonly Delta[]): void {
-    const { nowMs, id, isCarrier } = this.#exchange
-    const isNews = sender !== id && this.#agreement?.contacts.covers(sender, number) !== true
-    for (const delta of sender !== id || isCarrier ? all : []) {
-      if (isNews && this.#early?.isOutdated(delta) !== true) this.#merge(delta, sentMs, 'topic')
-      if (!isNews && sender !== id) this.#tallies.find(delta[0], nowMs)?.onPublished(costOf(delta))
-      if (!isCarrier || sentMs + delta[2] <= nowMs) continue
-      const tally = this.#tallies.use(delta[0], { limit: delta[1], perMs: delta[2] }, nowMs)
-      this.#turns.onDelta(tally, delta, sender, sentMs)
-      this.#maybePublish(tally)
+    const { nowMs, id } = this.#exchange
+    const isNews = !this.#agreement.contacts.covers(sender, number)
+    for (const delta of sender === id ? [] : all) {
+      if (!isNews) this.#tallies.find(delta[0], nowMs)?.onPublished(costOf(delta))
+      else if (this.#early?.isOutdated(delta) !== true) this.#merge(delta, sentMs, 'topic')
     }
-    this.#agreement?.onProgress()
+    this.#agreement.onProgress()
   }
 }
 
@@ -276,8 +256,8 @@ function hasUnpublished({ unpublished, returned }: Tally): boolean {
   return unpublished > 0 || returned > 0
 }
 
-function isDue({ used, unpublished, returned, contention, rate: { limit } }: Tally): boolean {
-  const isBusy = contention !== undefined || used >= limit * publishParts.busy
+function isDue({ used, unpublished, returned, rate: { limit } }: Tally): boolean {
+  const isBusy = used >= limit * publishParts.busy
   return (
     returned > 0 || (isBusy ? unpublished > 0 : unpublished >= limit * publishParts.unpublished)
   )

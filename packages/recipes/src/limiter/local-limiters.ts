@@ -42,6 +42,11 @@ export class LocalLimiters {
   }
 
   #begin(tables: Tables, name: string, path: string, maxKeys: number): LocalCounts {
+    const router = this.#findRouter()
+    if (router === undefined) {
+      const message = `limiter ${name} needs a replica's relay to hold its limit, which zk:// and a function that opens sessions do not reach; pass exact: true, or pass join() the options of a replica or a client, a peer, or 'unix:DIR'`
+      throw new CoordinationError('UNIMPLEMENTED', message, { path })
+    }
     if (this.#all.size >= maxLimiters) {
       const message = `limiter ${name} cannot be used: this process has ${maxLimiters} limiters with exact: false already; put what varies into the key, not into the name`
       throw new CoordinationError('LIMIT_EXCEEDED', message, { path })
@@ -59,7 +64,7 @@ export class LocalLimiters {
       checkpoint,
       checkpointPath,
     }
-    const counts = new LocalCounts(this.#sessions, location, maxKeys, this.#findRouter())
+    const counts = new LocalCounts(this.#sessions, location, maxKeys, router)
     this.#all.set(name, counts)
     return counts
   }

@@ -12,7 +12,7 @@ import {
   type TakeHistory,
 } from '@conclave/core/internal'
 import type { Entropy } from '../support/entropy.ts'
-import type { Admission, LimiterRequest } from './counting/counts.ts'
+import type { LimiterRequest, Usage } from './counting/counts.ts'
 
 const maxKeys = 10_000
 
@@ -31,7 +31,7 @@ export class Taker implements TakeHistory {
   }
 
   /** Returns a command, unless the take is likely to be refused. `nowMs` is about the leader's time. */
-  take(adds: Addition, request: LimiterRequest, nowMs: number): Mutation<Admission> {
+  take(adds: Addition, request: LimiterRequest, nowMs: number): Mutation<Usage> {
     const take = new Take(adds, request, this.#tag, this)
     const spentMs = this.#spent.get(request.key)
     if (spentMs === undefined || nowMs - spentMs > 2 * request.rate.perMs) return take

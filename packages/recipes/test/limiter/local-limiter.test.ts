@@ -8,11 +8,6 @@ function appOf(group: TestEnsemble, id = 1): Promise<App> {
   return join(group.peer(id), '/shop', { clock: group.clock })
 }
 
-/** Returns an app without a relay, which hears of takes only through the topic, as one on `zk://` does. */
-function topicAppOf(group: TestEnsemble, id = 1): Promise<App> {
-  return join(() => group.peer(id).session(), '/shop', { clock: group.clock })
-}
-
 async function limiterOf(app: App, limit: number, more?: object): Promise<Limiter> {
   const limiter = app.limiter('l', { limit, perMs: 10_000, exact: false, ...more })
   await limiter.ready()
@@ -129,70 +124,15 @@ test('a scan writes nothing and is forgotten, while a heavy key stays limited', 
   expect(left.map(({ remaining }) => remaining)).toEqual([100, 99, 98, 0])
 })
 
-describe('without a relay', () => {
-  test('close() tells the takes that were too few to be told before', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const app = await topicAppOf(group)
-    const [closing, other] = [
-      await limiterOf(app, 100),
-      await limiterOf(await topicAppOf(group), 100),
-    ]
-    await allowedOf(closing, 4)
-    await group.advance(100)
-    expect((await other.peek('k')).remaining).toBe(100)
+test('an app without a relay refuses exact: false, and names the remedy', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(() => group.peer(1).session(), '/shop', { clock: group.clock })
 
-    await app.close()
-    await group.advance(100)
-
-    expect((await other.peek('k')).remaining).toBe(96)
+  await expect(limiterOf(app, 5)).rejects.toMatchObject({
+    code: 'UNIMPLEMENTED',
+    message: expect.stringContaining('pass exact: true'),
   })
-
-  test('a scan of a small limit does not delay the news of a heavy key', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const [one, other] = [
-      await limiterOf(await topicAppOf(group), 5),
-      await limiterOf(await topicAppOf(group), 5),
-    ]
-    for (let at = 0; at < 5_000; at += 1) void one.take(`${at}`)
-    await allowedOf(one, 5)
-    await group.advance(150)
-
-    expect([(await other.peek('k')).remaining, (await other.peek('4999')).remaining]).toEqual([
-      0, 5,
-    ])
-  })
-
-  test('what processes keep to themselves cannot lift a key above its limit', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const all: Limiter[] = []
-    while (all.length < 4) all.push(await limiterOf(await topicAppOf(group), 100))
-    let count = 0
-    for (const limiter of all) count += await allowedOf(limiter, 4)
-    await group.advance(100)
-    expect((await all[0]!.peek('k')).remaining).toBe(96)
-    count += await allowedOf(all[0]!, 50)
-    await group.advance(100)
-
-    expect(count + (await allowedOf(all[1]!, 100))).toBe(100)
-  })
-
-  test('processes that wait for one key all get room, within the limit', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const all: Limiter[] = []
-    while (all.length < 3) all.push(await limiterOf(await topicAppOf(group), 6))
-    await allowedOf(all[0]!, 6)
-    await group.advance(100)
-    const counts = all.map(async (limiter) => {
-      const endMs = group.nowMs + 19_000
-      const wait = () => limiter.wait('k', { timeoutMs: Math.ceil(endMs - group.nowMs) })
-      let count = 0
-      while (await wait().catch(() => undefined)) count += 1
-      return count
-    })
-
-    const [a = 0, b = 0, c = 0] = await Promise.all(counts)
-    expect([a + b + c, Math.min(a, b, c) > 0]).toEqual([6, true])
-  })
+  expect(await allowedOf(await limiterOf(app, 5, { exact: true }), 9)).toBe(5)
 })
 
 describe('over the relay', () => {
@@ -237,7 +177,7 @@ describe('over the relay', () => {
   })
 
   test('a key that reaches its limit is logged at once, so the crash of all processes does not lift it', async () => {
-    await using group = await ensemble({ peers: 1 })
+    await using group = await ensemble()
     const logins = await limiterOf(await appOf(group), 5, { perMs: 900_000 })
     await logins.take('grace')
     await group.advance(1_000)
@@ -245,8 +185,9 @@ describe('over the relay', () => {
     await group.advance(100)
     await allowedOf(logins, 8, 'alan')
     await group.advance(1_000)
-    // It reads only the log.
-    const later = await limiterOf(await topicAppOf(group), 5, { perMs: 900_000 })
+    group.crash(1)
+    await group.advance(5_000)
+    const later = await limiterOf(await appOf(group, 2), 5, { perMs: 900_000 })
 
     expect([await allowedOf(later, 1, 'ada'), await allowedOf(later, 1, 'alan')]).toEqual([0, 0])
   })
@@ -304,22 +245,6 @@ describe('over the relay', () => {
     for (const app of apps) await app.close()
 
     expect((await (await limiterOf(await appOf(group), 100)).peek('k')).remaining).toBe(98)
-  })
-
-  test('a process without a relay hears of takes at once, and none counts twice', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const all = [await limiterOf(await appOf(group), 9), await limiterOf(await appOf(group), 9)]
-    await allowedOf(all[0]!, 1)
-    await group.advance(100)
-    await allowedOf(all[0]!, 1)
-    all.push(await limiterOf(await topicAppOf(group), 9))
-    for (const limiter of all) {
-      await allowedOf(limiter, 2)
-      await group.advance(100)
-    }
-
-    const usages = await Promise.all(all.map((limiter) => limiter.peek('k')))
-    expect(usages.map(({ remaining }) => remaining)).toEqual([1, 1, 1])
   })
 
   test('a take that waits for the others ends with its signal, and at close()', async () => {

@@ -26,7 +26,8 @@ const maxKeyLength = 256
 export interface RateLimitStoreOptions {
   /**
    * With `true`, each allowed request waits for a commit, and the limit also holds between replicas that have lost
-   * contact. Keys beyond `maxKeys` are counted as without it. Default: false.
+   * contact. Keys beyond `maxKeys` are counted as without it. An app that has joined through `zk://` or a function
+   * needs `true`, and rejects such keys. Default: false.
    */
   readonly exact?: boolean | undefined
   /**
@@ -64,8 +65,6 @@ export interface Count {
   readonly hits: number
   /** The time until the key regains capacity. */
   readonly resetMs: number
-  /** True if the request was refused below the limit, because other replicas may be using the remaining capacity. */
-  readonly isHeldBack?: boolean
 }
 
 export class Hits {
@@ -91,8 +90,8 @@ export class Hits {
     if (rate.fixed) return this.#countInFixedWindow(key, rate, 1)
     const taken = await this.#use(key, rate, (limiter) => limiter.admit(key, this.#call))
     if (taken.isAllowed) return { hits: limit - taken.remaining, resetMs: taken.resetMs }
-    const { retryAfterMs: resetMs, sharedRoom = 0 } = taken
-    return { hits: limit + this.#addRefusal(key, resetMs), resetMs, isHeldBack: sharedRoom > 0 }
+    const { retryAfterMs: resetMs } = taken
+    return { hits: limit + this.#addRefusal(key, resetMs), resetMs }
   }
 
   async read(given: string, rate: Rate): Promise<Count> {

@@ -1,6 +1,7 @@
 /**
  * Chooses the limiter for each call of a rate-limit store. Clients choose the keys, so they can fill the table of an exact
  * store. Its further keys then go to a limiter of the default kind, so that nobody is locked out, and nothing is evicted.
+ * An app without a relay has no such limiter, and rejects those keys.
  */
 import { CoordinationError } from '@conclave/core/internal'
 import type { App, Limiter, LimiterOptions } from '@conclave/recipes'
@@ -45,16 +46,23 @@ export class StoreLimiters {
         return await call(limiter)
       } catch (error) {
         if ((error as Partial<CoordinationError>).code !== 'LIMIT_EXCEEDED') throw error
+        this.#overflow ??= this.#beginOverflow(error)
       }
     }
-    return (this.#overflow ??= this.#beginOverflow()).use(key, limit, perMs, call)
+    return (this.#overflow as StoreLimiters).use(key, limit, perMs, call)
   }
 
-  #beginOverflow(): StoreLimiters {
+  #beginOverflow(full: unknown): StoreLimiters {
+    let overflow: StoreLimiters
+    try {
+      overflow = new StoreLimiters(this.#app, this.#name, { ...this.#options, exact: false })
+    } catch {
+      throw full
+    }
     const name = `limiter ${this.#name}`
     const message = `${name} is full, so it counts new keys as without exact: true; if those keys are real, raise maxKeys`
     this.#app.reportError(new CoordinationError('LIMIT_EXCEEDED', message), name)
-    return new StoreLimiters(this.#app, this.#name, { ...this.#options, exact: false })
+    return overflow
   }
 
   #limiterOf(limit: number, perMs: number): Limiter {

@@ -75,9 +75,7 @@ export function nestThrottlerStorage(
       if (blocked !== undefined && blocked.hits > 0) return refusal(limit + 1, blocked.resetMs)
       const count = await hits.add(key, rate)
       if (count.hits <= limit) return unblocked(count)
-      // Start no block for a request that is only held back: refused below the limit, to leave quota to other replicas.
-      if (blocked === undefined || count.isHeldBack === true)
-        return refusal(count.hits, count.resetMs)
+      if (blocked === undefined) return refusal(count.hits, count.resetMs)
       const { resetMs } = await hits.add(...block)
       // As in the throttler's own storage, the count begins anew after a block.
       if (blockMs < perMs) await hits.reset(key, rate)

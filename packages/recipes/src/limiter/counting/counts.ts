@@ -42,12 +42,6 @@ export interface LimiterRequest {
 
 export const maxWindowMs = 2 ** 40 - 1
 
-/** The answer to a take. */
-export interface Admission extends Usage {
-  /** After a refusal: quota that is free, but that this process briefly leaves to competing processes, for fairness. */
-  readonly sharedRoom?: number
-}
-
 /** A change of a key that counts every hit in a fixed window, as INCR and PEXPIRE do in Redis. */
 export interface Hit {
   /** 1 counts, 0 reads, and -1 refunds. */
@@ -82,10 +76,8 @@ export interface Counts {
    * proceed.
    */
   readonly waitQueues: Map<string, Promise<number>>
-  /** For each key, the number of `Limiter.admit` calls that wait to retry after a refusal with `sharedRoom`. */
-  readonly admitWaiters: Map<string, number>
   /** Takes the cost from the key's sliding window, if there is room. */
-  take(request: LimiterRequest): Admission | Promise<Admission>
+  take(request: LimiterRequest): Usage | Promise<Usage>
   /** Counts a hit in the key's fixed window, even beyond the limit. */
   count(request: LimiterRequest, hit: Hit): WindowCount | Promise<WindowCount>
   peek(request: LimiterRequest): Usage | Promise<Usage>

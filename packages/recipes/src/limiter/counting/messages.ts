@@ -9,22 +9,21 @@ export type Delta = [
   returned: number,
   /** Two numbers for each take (use of quota): the time until it leaves the window, and its cost. */
   takes: number[],
-  /** True if the sender has recently refused requests for this key, and so competes for its quota. */
-  isRefusing: boolean,
+  /** Keeps the format of stored messages. Not read. */
+  unused: boolean,
   /** Only for a fixed window: 0, or the sender's count if the sender has extended the window. */
   windowHits?: number,
 ]
 
-/**
- * One message of the topic. `sentMs` is on the leader's clock. The sender contends for quota until `sentMs + competingMs`.
- */
+/** One message of the topic. `sentMs` is on the leader's clock. */
 export type Message = [
   sender: string,
   number: number,
   sentMs: number,
-  competingMs: number,
+  /** Keeps the format of stored messages. Not read. */
+  unused: number,
   deltas: Delta[],
-  /** True if the sender uses the relay. Any other process learns of takes only from the topic. */
+  /** Always written as true. Otherwise processes of 0.12.0 would log each take at once. */
   hasRelay?: boolean,
 ]
 
@@ -57,9 +56,8 @@ export function deltasWithin<T>(
 /** Validates a message: anybody can publish to the topic, and a later version may use another format. */
 export function isMessage(value: unknown): value is Message {
   if (!Array.isArray(value)) return false
-  const [sender, number, sentMs, competingMs, deltas] = value as unknown[]
-  const hasHead =
-    typeof sender === 'string' && isCount(number) && [sentMs, competingMs].every(Number.isFinite)
+  const [sender, number, sentMs, , deltas] = value as unknown[]
+  const hasHead = typeof sender === 'string' && isCount(number) && Number.isFinite(sentMs)
   return hasHead && Array.isArray(deltas) && deltas.every(isDelta)
 }
 

@@ -28,17 +28,12 @@ export class Tally {
   unpublished = 0
   /** Refunds of takes that were already published. `Infinity` after a reset. */
   returned = 0
-  /** Set while this process or another one is refusing the key. */
-  contention: Contention | undefined
   /** Set if the key counts in a fixed window. `extended` lasts until the new end of the window is published. */
   window: 'fixed' | 'extended' | undefined
   /** The cost of this process's takes that another process in contact has not confirmed over the relay. */
   unconfirmedCost = 0
   /** The asks of all processes for this key that are not decided, the earliest first; never empty. */
   asks: OpenAsk[] | undefined
-  /** The number of the last message that included this key, and the key's total cost in flight when it was sent. */
-  #sentIn = 0
-  #sentCost = 0
   /** The earliest first. */
   #slots: Slot[] = []
 
@@ -164,13 +159,6 @@ export class Tally {
     return this.#slots.find(({ cost }) => (left -= cost) <= allowed)?.endMs ?? -Infinity
   }
 
-  /**
-   * Returns the cost that other processes may not have seen: unpublished, or sent in a message after `confirmedUpTo`.
-   */
-  unconfirmed(confirmedUpTo: number): number {
-    return this.unpublished + (this.#sentIn > confirmedUpTo ? this.#sentCost : 0)
-  }
-
   /** Returns the changes of this process that are not in the topic. */
   unpublishedDelta(nowMs: number): Delta {
     const takes = this.#takesOf('unpublished', nowMs)
@@ -182,12 +170,10 @@ export class Tally {
     return this.deltaOf(nowMs, 0, this.#takesOf('relayed', nowMs), false)
   }
 
-  /** Returns the unpublished changes as a delta for message `number`, and marks them as published. */
-  takeDelta(nowMs: number, number: number, confirmedUpTo: number): Delta {
+  /** Returns the unpublished changes as a delta, and marks them as published. */
+  takeDelta(nowMs: number): Delta {
     const delta = this.unpublishedDelta(nowMs)
     for (const slot of this.#slots) slot.unpublished = 0
-    this.#sentCost = this.unconfirmed(confirmedUpTo)
-    this.#sentIn = number
     this.unpublished = 0
     this.returned = 0
     if (this.window === 'extended') this.window = 'fixed'
@@ -204,10 +190,7 @@ export class Tally {
   /** `isExtended` is true if one of the takes has moved the end of a fixed window. */
   deltaOf(nowMs: number, returned: number, takes: number[], isExtended: boolean): Delta {
     const { name, rate, window } = this
-    if (window === undefined) {
-      const isRefusing = nowMs <= (this.contention?.ownUntilMs ?? -Infinity)
-      return [name, rate.limit, rate.perMs, returned, takes, isRefusing]
-    }
+    if (window === undefined) return [name, rate.limit, rate.perMs, returned, takes, false]
     return [
       name,
       rate.limit,
@@ -230,18 +213,6 @@ export class Tally {
   #spanMs(nowMs: number): number {
     return Math.max(this.rate.perMs, Math.ceil((this.lastEndMs ?? nowMs) - nowMs))
   }
-}
-
-/** The state of a key that processes may compete for. */
-export interface Contention {
-  /**
-   * When the contention ends, based on the last refusal by any process (`untilMs`) and by this process (`ownUntilMs`).
-   */
-  untilMs: number
-  ownUntilMs: number
-  /** From this time on, the processes take turns at the key for fairness, starting with the one after `lastTaker`. */
-  turnsFromMs: number
-  lastTaker: string
 }
 
 /** A process's request to take from a key, which it has not decided yet. See relay/agreement.ts. */

@@ -3,8 +3,8 @@
  * decides what to publish.
  *
  * Messages carry a timestamp of the leader's clock, so a delayed or replayed message counts only for the rest of its
- * window. To bound its write rate, a process has one message in flight at a time, and pauses after each. While all
- * processes hear each other over the relay, the topic is only the record for later ones, and that pause is 10 s. A key
+ * window. To bound its write rate, a process has one message in flight at a time, and pauses after each. The
+ * processes hear each other over the relay, so the topic is only the record for later ones, and that pause is 10 s. A key
  * that reaches its limit shortens it, so that a crash does not lift the limit.
  *
  * Three loops run concurrently: one sends, one receives, and one saves *checkpoints*, snapshots of all counts from
@@ -24,7 +24,6 @@ import { Wakeup } from '../../support/wakeup.ts'
 import type { TableSessions } from '../../table/table-context.ts'
 import { LeaderClock } from '../../table/leader-clock.ts'
 import type { Topic, TopicOptions } from '../../topic/topic.ts'
-import { Contenders } from './contenders.ts'
 import { Checkpoints, retainedBytes, type Snapshot } from './checkpoints.ts'
 import { maxWindowMs } from '../counting/counts.ts'
 import { isMessage, type Delta, type Message } from '../counting/messages.ts'
@@ -33,9 +32,7 @@ import type { Tallies } from '../counting/tallies.ts'
 import { compact } from './compaction.ts'
 
 /** The pause after a message. */
-export const pause = { minMs: 20, perKeyMs: 0.1, besideRelayMs: 10_000, atLimitMs: 1_000 }
-/** A process without a relay, such as one on `zk://`, is taken to run for this long after its last message. */
-const topicOnlyMs = 600_000
+export const pause = { minMs: 20, perKeyMs: 0.1, recordMs: 10_000, atLimitMs: 1_000 }
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
 /** The timeouts of the final messages at shutdown and of reading the topic for a checkpoint, and the default one of `ready`. */
 const limits = { flushMs: 1_000, readyMs: 4_000, compactionMs: 60_000 }
@@ -44,12 +41,6 @@ const maxLastMessages = 20
 /** The topic retains messages for the longest window, but at least for `minAgeMs`, and only up to `maxBytes`. */
 const retention = { minAgeMs: 600_000, maxBytes: retainedBytes }
 
-/**
- * A process that refuses requests announces for how long it competes for quota. It adds this margin, so that not every
- * refusal needs a message.
- */
-const spareMs = 5_000
-
 /** The callbacks from the exchange into its limiter. */
 export interface ExchangeListener {
   readonly hasDeltas: () => boolean
@@ -57,8 +48,8 @@ export interface ExchangeListener {
   readonly blankTallies: () => Tallies
   /** Marks all unpublished usage for sending, so that the final message includes it. */
   readonly onClosing: () => void
-  /** Returns the deltas for the message with this number. `isFull` means that more are waiting. */
-  readonly takeDeltas: (number: number) => { readonly deltas: Delta[]; readonly isFull: boolean }
+  /** Returns the deltas for the next message. `isFull` means that more are waiting. */
+  readonly takeDeltas: () => { readonly deltas: Delta[]; readonly isFull: boolean }
   /** Receives each message, including this process's own. `sentMs` is converted to the local clock (`nowMs`). */
   readonly onMessage: (
     sender: string,
@@ -81,14 +72,11 @@ export interface LimiterLocation {
 export class Exchange {
   /** The name of this process in messages. */
   readonly id: string
-  readonly contenders: Contenders
   /**
    * The number of this process's last message that it has read back from the topic. All earlier messages of other
    * processes have then been read too.
    */
-  confirmedUpTo = 0
-  /** When this process began waiting to read back its own message; `Infinity` if none is outstanding. */
-  waitingSinceMs = -Infinity
+  #confirmedUpTo = 0
   /** Resolves when this process has replayed all messages from before its start. */
   readonly caughtUp: Promise<void>
   readonly #sessions: TableSessions
@@ -101,11 +89,7 @@ export class Exchange {
   #restoring: Promise<void> | undefined
   #onCaughtUp = (): void => undefined
   #sentCount = 0
-  #sentMs = -Infinity
-  #competingUntilMs = -Infinity
-  #hasRelay: boolean
-  #topicOnlyUntilMs = -Infinity
-  /** The earliest time of the next message, beside the relay. */
+  /** The earliest time of the next message. */
   #nextRecordMs = -Infinity
   #hurriedMs = -Infinity
   /** Initially true: the first message is a marker. Once it is read back, the topic's backlog has been replayed. */
@@ -115,15 +99,8 @@ export class Exchange {
   #reportedCode: string | undefined
 
   /** Starts the exchange, which runs until the app closes. */
-  constructor(
-    sessions: TableSessions,
-    location: LimiterLocation,
-    listener: ExchangeListener,
-    hasRelay: boolean,
-  ) {
-    this.#hasRelay = hasRelay
+  constructor(sessions: TableSessions, location: LimiterLocation, listener: ExchangeListener) {
     this.id = sessions.entropy.id().slice(0, 16)
-    this.contenders = new Contenders(this.id)
     this.#sessions = sessions
     this.#location = location
     this.#listener = listener
@@ -143,25 +120,13 @@ export class Exchange {
     return this.#leaderClock.localMs
   }
 
-  /** True if this or another process depends on the topic for the takes of the others. */
-  get isCarrier(): boolean {
-    return !this.#hasRelay || this.nowMs < this.#topicOnlyUntilMs
-  }
-
   get logged(): Logged {
-    return [this.#sentCount, this.confirmedUpTo < this.#sentCount]
+    return [this.#sentCount, this.#confirmedUpTo < this.#sentCount]
   }
 
   /** Returns the number of a process's last message that the counts include. */
   readUpTo(sender: string): number {
     return this.#checkpoints.readUpTo(sender)
-  }
-
-  /** Tells the others that this process has no relay after all. */
-  onNoRelay(): void {
-    this.#hasRelay = false
-    this.#mustSend = true
-    this.#wakeup.wake()
   }
 
   /** Sends a message soon, even if there are no deltas. */
@@ -171,19 +136,12 @@ export class Exchange {
     this.#wakeup.wake()
   }
 
-  /** Ends the pause beside the relay, at most once in `pause.atLimitMs`. */
+  /** Ends the pause, at most once in `pause.atLimitMs`. */
   hurry(): void {
     const atMs = Math.max(this.nowMs, this.#hurriedMs + pause.atLimitMs)
     if (this.#nextRecordMs <= atMs) return
     this.#nextRecordMs = this.#hurriedMs = atMs
     this.#wakeup.wake()
-  }
-
-  /** Announces that this process contends for quota until `untilMs`, unless an earlier announcement covers that. */
-  competeUntil(untilMs: number): void {
-    if (untilMs <= this.#competingUntilMs) return
-    this.#competingUntilMs = untilMs + spareMs
-    this.send()
   }
 
   /** Waits for a promise that includes `caughtUp`. */
@@ -245,10 +203,8 @@ export class Exchange {
 
   async #sendNext(signal: AbortSignal): Promise<void> {
     if (!this.#mustSend && !this.#listener.hasDeltas()) return this.#wakeup.wait(Infinity)
-    const earlyMs = this.isCarrier ? 0 : this.#nextRecordMs - this.nowMs
+    const earlyMs = this.#nextRecordMs - this.nowMs
     if (earlyMs > 0) return this.#wakeup.wait(this.#sessions.clock.now() + earlyMs)
-    this.#sentMs = this.nowMs
-    this.waitingSinceMs = Math.min(this.waitingSinceMs, this.#sentMs)
     await this.#learnTime(signal)
     await this.#restore(signal)
     this.#mustSend = false
@@ -259,14 +215,14 @@ export class Exchange {
   }
 
   #publish(timeoutMs: number): { published: Promise<unknown>; keyCount: number } {
-    const { deltas, isFull } = this.#listener.takeDeltas((this.#sentCount += 1))
-    if (deltas.length > 0 && !isFull) this.#nextRecordMs = this.nowMs + pause.besideRelayMs
+    this.#sentCount += 1
+    const { deltas, isFull } = this.#listener.takeDeltas()
+    if (deltas.length > 0 && !isFull) this.#nextRecordMs = this.nowMs + pause.recordMs
     const sentMs = Math.ceil(this.#leaderClock.latestMs)
-    const competingMs = Math.max(0, Math.ceil(this.#competingUntilMs - this.nowMs))
-    const message: Message = [this.id, this.#sentCount, sentMs, competingMs, deltas, this.#hasRelay]
+    const message: Message = [this.id, this.#sentCount, sentMs, 0, deltas, true]
     this.#noteWindows(deltas)
     // Set `maxAgeMs` only once the longest window is known. Otherwise a new process would shorten the retention.
-    const isKnown = this.confirmedUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
+    const isKnown = this.#confirmedUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
     const options = { maxAgeMs: isKnown ? this.#maxAgeMs : undefined, maxBytes: retention.maxBytes }
     // The message has the takes of all callers.
     const published = housekeeping(() =>
@@ -294,7 +250,7 @@ export class Exchange {
   }
 
   async #saveWhenDue(signal: AbortSignal): Promise<void> {
-    if (this.confirmedUpTo === 0 || !this.#checkpoints.isDue)
+    if (this.#confirmedUpTo === 0 || !this.#checkpoints.isDue)
       return this.#checkpointDue.wait(Infinity)
     const capture = (): Promise<Snapshot | undefined> => {
       const [location, tallies] = [this.#location, this.#listener.blankTallies()]
@@ -329,19 +285,12 @@ export class Exchange {
     }
   }
 
-  #onMessage([sender, number, leaderMs, competingMs, deltas, hasRelay]: Message): void {
-    const { nowMs } = this
-    const sentMs = nowMs - Math.max(0, this.#leaderClock.earliestMs - leaderMs)
-    if (competingMs > 0) this.contenders.onAnnounced(sender, sentMs + competingMs, nowMs)
+  #onMessage([sender, number, leaderMs, , deltas]: Message): void {
+    const sentMs = this.nowMs - Math.max(0, this.#leaderClock.earliestMs - leaderMs)
     this.#noteWindows(deltas)
-    if (hasRelay !== true) {
-      if (!this.isCarrier) this.#wakeup.wake()
-      this.#topicOnlyUntilMs = Math.max(this.#topicOnlyUntilMs, sentMs + topicOnlyMs)
-    }
     this.#listener.onMessage(sender, number, sentMs, deltas)
     if (sender !== this.id) return
-    this.confirmedUpTo = number
-    this.waitingSinceMs = number === this.#sentCount ? Infinity : this.#sentMs
+    this.#confirmedUpTo = number
     this.#reportedCode = undefined
     this.#onCaughtUp()
   }
@@ -363,7 +312,7 @@ export class Exchange {
     if (isTransient(cause) || isEnding(cause) || code === this.#reportedCode) return
     this.#reportedCode = code
     const { name } = this.#location
-    const message = `${name} cannot exchange its counts, so this process limits for itself: ${messageOf(cause)}`
+    const message = `${name} cannot record its counts, so later processes miss its takes: ${messageOf(cause)}`
     this.#sessions.onError(new CoordinationError(code, message, { cause }), name)
   }
 }
