@@ -84,14 +84,11 @@ short_long-formation() { step formation $unhurried npm run suite -- sim:formatio
 
 # Each of the four parts runs two kinds side by side. One process gets all seeds of a kind, so that it can demand the rare cases.
 long_long-formation() {
-  local pairs=('backup registry' 'healing interruptions' 'setbacks operations' 'lags faults') first second
+  local pairs=('disasters registry' 'routes operations' 'life lags' 'database faults') first second
   local run=(npm run suite -- sim:formation --first $seed --seeds 500 --kind)
   read -r first second <<<"${pairs[$1 - 1]}"
   step "$first" $hour "${run[@]}" "$first" &
   step "$second" $hour "${run[@]}" "$second"
-  (($1 != 2)) || step routes $hour "${run[@]}" routes
-  (($1 != 3)) || step life $hour "${run[@]}" life
-  (($1 != 4)) || step database $hour "${run[@]}" database
   wait $!
 }
 
@@ -266,7 +263,7 @@ long_identity() {
 short_long-registry() {
   for_fleets
   suite 900 registry --short either-of-two $(pick 3 isolated-{alone,voter,majority} older-{voter,survivor,leader,followers} interfaces ipv6 \
-    revoked-key{,-pair,-alone} move kills-{1-of-1,1-of-2,2-of-2,1-of-3,2-of-3,3-of-3} exits-1-of-{1,2} upgrade-{1,2,3} \
+    revoked-key{,-pair,-alone} move no-volumes{,-with-backup} kills-{1-of-1,1-of-2,2-of-2,1-of-3,2-of-3,3-of-3} exits-1-of-{1,2} upgrade-{1,2,3} \
     client-{upgrade,loss} restore{,-after-kill,-while-running} rewind recover-map drill rotate-secret-{1,3} bucket-access)
 }
 
@@ -276,7 +273,7 @@ long_long-registry() {
   suite $hour registry
 }
 
-# The option `backup` on MinIO and SeaweedFS.
+# Shared storage on MinIO and SeaweedFS.
 short_long-bucket() {
   from_conda minio-server seaweedfs
   suite 900 S3_SERVER="$(pick 1 minio seaweedfs)" bucket --short stops $(pick 1 kills mistakes rewind contract doctor)
@@ -329,7 +326,7 @@ long_long-acceptance() {
 
 short_long-discovery() {
   tools "${for_discovery[@]}"
-  suite 900 discovery --short default-rollout $(pick 2 lost-voter swapped-addresses upgrade former-release srv replacements two-of-three)
+  suite 900 discovery --short former-release $(pick 2 lost-voter swapped-addresses upgrade to-volumes srv replacements)
 }
 
 long_long-discovery() {
@@ -344,7 +341,7 @@ kubernetes() {
   step kubernetes $hour "${source[@]}" test/system/kubernetes/run.ts "$@"
 }
 
-short_kubernetes() { kubernetes $(pick 1 drain all-pods-deleted broken-image two-nodes-deleted bucket-recreate); }
+short_kubernetes() { kubernetes $(pick 1 drain all-pods-deleted broken-image recreate single); }
 long_kubernetes() { kubernetes; }
 
 # The same for the manifest whose replicas find each other in a bucket.

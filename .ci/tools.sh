@@ -18,7 +18,7 @@ readonly for_clients=(
   libzookeeper-mt-dev:/usr/include/zookeeper/zookeeper.h zookeeper-bin:/usr/lib/zookeeper/bin/cli_mt
 )
 readonly for_registry=("${namespaces[@]}" nftables:nft curl:curl dnsmasq-base:/usr/sbin/dnsmasq)
-readonly for_discovery=(dnsmasq-base:/usr/sbin/dnsmasq "$postgres" 'libfaketime:/usr/lib/*/faketime' "${network[@]}")
+readonly for_discovery=(dnsmasq-base:/usr/sbin/dnsmasq)
 
 # from_debian PACKAGE:PROBE…: installs the packages whose probes are missing. Without root it only lists them.
 from_debian() {

@@ -1,4 +1,4 @@
-# Identical replicas of service.mjs on one machine, with DNS and volumes: docs/deployments/dns-platforms.md.
+# Identical replicas of service.mjs on one machine, with DNS and volumes: docs/deployments/volumes.md.
 #   echo "SECRET=$(openssl rand -hex 32)" > .env
 #   docker compose --file compose.replicas.yaml up --build --detach --wait --scale shop=3
 services:

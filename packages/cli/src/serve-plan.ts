@@ -51,7 +51,6 @@ function memberLines({ id, ensemble }: OpenOptions): readonly string[] {
 
 function discoveryLines({
   discover,
-  volumes,
   voters = 3,
   bootstrap = true,
   address,
@@ -62,12 +61,10 @@ function discoveryLines({
   const founders = isBucket ? 'alone' : `with ${String(voters)} empty replicas`
   return [
     `a replica that discovers the others at ${withoutPassword(String(discover))}`,
-    ...(isBucket ? ['uploads its data there'] : []),
+    isBucket ? 'uploads its data there' : 'with volumes: a lost quorum waits for its disks',
     bootstrap
       ? `joins their ensemble, or bootstraps one ${founders}`
       : 'joins their ensemble, and never bootstraps one',
-    ...(volumes === true ? ['with volumes: a lost quorum waits for its disks'] : []),
-    ...(volumes === false ? ['without volumes: a lost quorum starts again by itself'] : []),
     ...(address === undefined ? [] : [`reached at ${address}`]),
     ...(zone === '' ? [] : [`in zone ${zone}`]),
     ...(replaceAfterMs === undefined

@@ -21,7 +21,12 @@ test('the commands fail for a second ensemble, and name no address of it', async
       dir: join(folder, String(at)),
       thread: 'inline',
       secret: '9c1e7a52d04b6f38e5a1',
-      ensemble: { discover: () => (isSplit ? [address] : addresses), voters: 1, address },
+      ensemble: {
+        discover: () => (isSplit ? [address] : addresses),
+        volumes: true,
+        voters: 1,
+        address,
+      },
       zookeeper: { port: 0, requireAuth: true, sasl: { jaasFile } },
       onWait: () => undefined,
     })

@@ -26,8 +26,8 @@ async function standaloneDirectory(): Promise<string> {
 }
 
 test('replicas bootstrap, one leaves, and the last one is recovered after the loss of its quorum', async () => {
-  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
-  const ensemble = addresses.join(',')
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}?volumes=true`)
+  const ensemble = `${addresses.join(',')}?volumes=true`
   const json = { dir: '0', secretFile: 'secret', ensemble: { discover: ensemble, zone: 'z0' } }
   const folder = await folderWith({ secret, 'peer.json': JSON.stringify(json) })
   const config = ['--config', join(folder, 'peer.json')]
@@ -66,9 +66,14 @@ test('replicas bootstrap, one leaves, and the last one is recovered after the lo
 })
 
 test('a replica that serves without a quorum is recovered while it runs, and its log says so', async () => {
-  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}?volumes=true`)
   const folder = await folderWith({ secret })
-  const flags = ['--ensemble', addresses.join(','), '--secret-file', join(folder, 'secret')]
+  const flags = [
+    '--ensemble',
+    `${addresses.join(',')}?volumes=true`,
+    '--secret-file',
+    join(folder, 'secret'),
+  ]
   const [survivor, ...lost] = addresses.map((address, index) =>
     conclave('serve', '--port', '0', '--address', address, ...flags, '--dir', `${folder}/${index}`),
   )
@@ -91,7 +96,15 @@ test('recover --next-start lets the next start turn standalone data into a seed'
   const dir = await standaloneDirectory()
   const [port] = await freePorts(1)
   const ordered = await run(['recover', '--dir', dir, '--next-start', '--json'])
-  const seed = conclave('serve', '--dir', dir, '--port', '0', '--ensemble', `127.0.0.1:${port}`)
+  const seed = conclave(
+    'serve',
+    '--dir',
+    dir,
+    '--port',
+    '0',
+    '--ensemble',
+    `127.0.0.1:${port}?volumes=true`,
+  )
   await logged(seed, / info ready\n/)
 
   expect(JSON.parse(ordered.out)).toEqual({ dir, ordered: true })
@@ -118,15 +131,17 @@ test('serve --check shows the flags of discovery, and refuses those that do not 
     const server = conclave('serve', '--check', '--insecure', ...flags.split(' '))
     return [await server.ended, server.text]
   }
-  const dns = '--ensemble dns://shop.test:7000'
+  const bare = '--ensemble dns://shop.test:7000'
+  const dns = `${bare} --volumes true`
   const [code, plan] = await check(`${dns} --no-bootstrap --zone a --replace-after 30`)
 
   expect(code).toBe(0)
   expect(plan).toMatch(
     /at dns:\/\/shop.test:7000\n.*never bootstraps one\nin zone a\n.* 30000 ms\n/s,
   )
-  expect(await check(`${dns} --volumes false`)).toEqual([0, expect.stringContaining('by itself')])
-  expect(await check(`${dns} --volumes no`)).toEqual([2, expect.stringContaining('true or false')])
+  for (const flags of [bare, `${bare} --volumes false`])
+    expect(await check(flags)).toEqual([2, expect.stringMatching(/volumes=true, or make shared/)])
+  expect(await check(`${bare} --volumes no`)).toEqual([2, expect.stringContaining('true or false')])
   expect(await check(`${dns} --voters 4`)).toEqual([2, expect.stringContaining('odd number')])
   expect(await check(`${dns} --id 1`)).toEqual([2, expect.stringContaining('leave id out')])
   expect(await check('--zone a')).toEqual([2, expect.stringContaining('need discovery')])

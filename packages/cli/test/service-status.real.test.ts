@@ -130,5 +130,5 @@ test('doctor names a setting that contradicts the bucket', async () => {
   const { code, notes } = await run(['doctor', '--ensemble', `${await newUrl()}&volumes=true`])
 
   expect(code).not.toBe(0)
-  expect(notes).toContain('means volumes=false')
+  expect(notes).toContain('leave volumes out')
 })

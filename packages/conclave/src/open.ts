@@ -85,7 +85,7 @@ export async function openWith(
     // A shared peer does not wait for the directory: if another process opens it first, that process is the host.
     const openNext: typeof openOne =
       sharing === undefined ? (sinceMs) => whenFree(() => openOne(sinceMs)) : openOne
-    const handsOverData = resolved.discovery?.volumes === false
+    const handsOverData = resolved.discovery?.source.type === 'registry'
     const reopening = { open: openNext, handsOverData, clock: machineClock }
     const mayReopen = resolved.discovery !== null || resolved.archive !== null
     const lifecycle = mayReopen ? new Reopener(first, reopening) : first

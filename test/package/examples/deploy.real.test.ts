@@ -12,7 +12,6 @@ import { PodDisruptionBudget } from 'kubernetes-models/policy/v1'
 import { ConfigMap, Service } from 'kubernetes-models/v1'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
-import { discoveryOption } from '../../../packages/conclave/src/options/discovery-options.ts'
 import { roleOf } from '../../../packages/cli/test/serve-output.ts'
 import { freePorts } from '../../support/processes/free-ports.ts'
 import { ServiceProcess } from '../../support/processes/service-process.ts'
@@ -70,24 +69,6 @@ test('compose.yaml publishes its open client ports only on loopback', () => {
   expect(Object.values(services).flatMap(({ ports }) => ports)).toEqual(
     Array(3).fill(expect.stringMatching(/^127\.0\.0\.1:\d+:2181$/)),
   )
-})
-
-test('deployment.yaml has the schemas of Kubernetes, and gives each pod its node as the zone', () => {
-  const objects = manifestsIn('deployment.yaml')
-  const { spec } = new Deployment(objects.find(({ kind }) => kind === 'Deployment'))
-  const env = spec?.template.spec?.containers[0]?.env ?? []
-  const at = env.findIndex(({ name }) => name === 'ENSEMBLE')
-
-  // Kubernetes expands only the variables that come earlier.
-  expect(env.slice(0, at).map(({ name }) => name)).toContain('NODE_NAME')
-  expect(discoveryOption(env[at]?.value?.replace('$(NODE_NAME)', 'node-1'))).toMatchObject({
-    source: { name: 'shop-peers', port: 7000 },
-    zone: 'node-1',
-    volumes: false,
-  })
-  expect(objects.find(({ metadata }) => metadata.name === 'shop-peers')).toMatchObject({
-    spec: { clusterIP: 'None', publishNotReadyAddresses: true },
-  })
 })
 
 test('kubernetes.yaml has the schemas of Kubernetes, the default strategy and no Service', () => {

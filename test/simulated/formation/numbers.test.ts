@@ -40,7 +40,6 @@ async function lookingPeer(
   const policy = {
     voters: 3,
     founderCount: 3,
-    shrink: true,
     name: undefined,
     isListFixed: false,
     isSuperseded: false,

@@ -1,5 +1,5 @@
 /**
- * Runs of a service with one to seven replicas and no volumes: scaling, rollouts at any pace, evictions and crashes, with
+ * Runs of a service with three to seven replicas and volumes: scaling, rollouts at any pace, evictions and crashes, with
  * reused addresses, partial DNS and a second environment. A run that loses its quorum fails, unless it has one of two
  * explanations.
  */
@@ -14,8 +14,6 @@ const maxReplicas = 7
 const noticedMs = 2_000
 /** After this time, a dead voter has lost its vote to an observer that was ready. */
 const movedMs = 4_000
-/** A leaver waits for a successor that is listed, if that starts within this time. */
-const awaitedMs = 20_000
 
 export async function operations(world: World): Promise<'settled' | Loss> {
   const run = new Run(world)
@@ -54,10 +52,8 @@ class Run {
   }
 
   async deploy(): Promise<void> {
-    const count = this.#world.pick([1, 2, 3, 3, 3, 4, 5])
-    // More than half of the replicas, so that a sample of DNS cannot begin a second ensemble.
-    const bootstrap = Math.min(count, 3)
-    for (let made = 0; made < count; made += 1) this.#create('shop', 0, bootstrap)
+    const count = this.#world.pick([3, 3, 3, 4, 5])
+    for (let made = 0; made < count; made += 1) this.#create('shop', 0, true)
     if (this.#hasStaging) for (const ms of [0, 0, 0]) this.#create('staging', ms, true)
     await this.#platform.idle()
     await this.#world.settle()
@@ -119,7 +115,7 @@ class Run {
   async #scale(): Promise<void> {
     const world = this.#world
     const pods = this.#platform.wanted()
-    const count = world.random.integer(1, maxReplicas)
+    const count = world.random.integer(3, maxReplicas)
     world.note(`scaling from ${pods.length} to ${count}`)
     for (let made = pods.length; made < count; made += 1) this.#create('shop', this.#startMs())
     const paceMs = world.pick([0, 0, 300, 1_500])
@@ -202,27 +198,14 @@ class Run {
     return `F12: port ${dead.port} was dead and voted, although port ${spare.port} was at hand`
   }
 
-  /** F10 and F11: returns who could have taken over from the pod that has closed, or `null`. */
+  /** F10: returns who could have kept the quorum after this pod has closed, or `null`. */
   #missedHandOver(last: Pod): string | null {
     const { nowMs } = this.#world
-    const wanted = this.#platform.wanted(last.service)
-    const staying = wanted.find(
-      ({ replica }) => (this.#readyMs.get(replica!) ?? nowMs) < nowMs - 500,
-    )
-    if (staying !== undefined) return `F10: although port ${staying.port} stays`
-    // At the address of a member that has just left, a pod that does not listen yet looks like a stale record.
-    const ports = last.replica!.peer.status().members.map(({ port }) => port)
-    const justLeft = this.#platform.pods.filter(
-      (one) => one.stoppedMs < Infinity && one.endedMs > last.stoppedMs - noticedMs,
-    )
-    ports.push(...justLeft.map(({ port }) => port))
-    const awaited = wanted.find(
-      (one) =>
-        !ports.includes(one.port) &&
-        one.createdMs <= last.stoppedMs &&
-        one.startsMs < last.stoppedMs + awaitedMs,
-    )
-    return awaited === undefined ? null : `F11: although port ${awaited.port} was expected`
+    const staying = this.#platform
+      .wanted(last.service)
+      .filter(({ replica }) => (this.#readyMs.get(replica!) ?? nowMs) < last.stoppedMs - 500)
+    if (staying.length < 2) return null
+    return `F10: although the ports ${staying.map(({ port }) => port).join(', ')} stay`
   }
 }
 

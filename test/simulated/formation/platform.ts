@@ -1,5 +1,5 @@
 /**
- * An orchestrator without volumes, and its DNS. A pod is listed from when it has an address, which is before its peer
+ * An orchestrator that deletes each volume with its pod, and its DNS. A pod is listed from when it has an address, which is before its peer
  * listens. Its disk ends with it, and its address is given to a later pod of any service.
  */
 import type { Policy, Replica, World } from './world.ts'

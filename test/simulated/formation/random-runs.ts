@@ -1,7 +1,6 @@
 /** Runs of formation under random faults. The seed decides the kind of run, and everything in it. */
 import { losses } from './archive/losses.ts'
-import { upheavals, type Upheaved } from './archive/upheavals.ts'
-import { disasters, interruptions, setbacks, type Healed } from './recovery/disasters.ts'
+import { upheavals } from './archive/upheavals.ts'
 import { ordinaryLife } from './life/life.ts'
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
@@ -15,7 +14,7 @@ import { replaceAfterMs, World, type Replica } from './world.ts'
  * How a run has ended: with one ensemble that has all writes; without a quorum of disks, and with that advice; or with two
  * ensembles of replicas that could not discover each other, which all report it.
  */
-export type Ending = 'settled' | 'quorum lost' | 'two ensembles' | Loss | Healed | Upheaved
+export type Ending = 'settled' | 'quorum lost' | 'two ensembles' | Loss | 'restored'
 
 export interface Result {
   readonly ending: Ending | undefined
@@ -26,12 +25,10 @@ export interface Result {
 const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
 
 /**
- * `faults`: disks, networks and discovery fail in any way. `operations`: what happens to a service without volumes.
+ * `faults`: disks, networks and discovery fail in any way. `operations`: what platforms do to a service with volumes.
  * `lags`: deploys of a small service, or one of the other runs, while single connections fall behind.
- * `healing`: disasters of a service with `volumes=false`. `interruptions`: probes, stops and operators interfere with its recovery.
- * `setbacks`: its disks hang or are corrupt, its replicas are stopped in turn, or restarted after all data is lost.
- * `backup`: it has a bucket, which fails too, and loses all replicas. Every fourth seed compares it with a service without one.
- * `registry`: that bucket is also its discovery, and half of the seeds begin with two replicas.
+ * `disasters`: a service with a registry loses replicas and its bucket, disks hang or are corrupt, and operators interfere.
+ * `registry`: partitions and frozen machines. Half of the seeds begin with two replicas.
  * `database`: the registry is a database, which goes back in time.
  * `life`: ordinary events of a service on a bucket (odd seeds) or a database, and kills at any moment.
  * `routes`: the direct links of a service on a database, and its tunnel, fail, return and flap.
@@ -40,10 +37,7 @@ export const runKinds = [
   'faults',
   'operations',
   'lags',
-  'healing',
-  'interruptions',
-  'setbacks',
-  'backup',
+  'disasters',
   'registry',
   'database',
   'life',
@@ -59,10 +53,7 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
     faults,
     operations,
     lags: underLags,
-    healing: disasters,
-    interruptions,
-    setbacks,
-    backup: seed % 4 === 0 ? upheavals : losses,
+    disasters: seed % 4 === 0 ? upheavals : losses,
     registry: () => mishaps(world, seed % 4 < 2),
     database: () => databaseMishaps(world),
     life: () => ordinaryLife(world, seed % 2 === 0 ? 'database' : 'bucket'),

@@ -4,7 +4,6 @@ import type { RunKind } from './random-runs.ts'
 /** From this many seeds on, a case that no run has reached is a failure. */
 export const provingSeeds = 500
 
-const ofRecovery = ['recover', 'recover while closing', 'set-aside', 'restart by a probe']
 const ofBucket = ['recover', 'restore', 'set-aside', 'a closed head']
 const ofSaves = ['a confirmed write', 'a durable run']
 
@@ -13,10 +12,14 @@ const expected: Record<RunKind, readonly string[]> = {
   faults: ['settled', 'quorum lost', 'a reused number'],
   operations: ['settled', 'crashes took the quorum', 'a reused number'],
   lags: ['settled', 'a reused number'],
-  healing: [...ofRecovery, 'renewal', 'take-back', 'manual recovery'],
-  interruptions: [...ofRecovery, 'renewal', 'manual recovery', 'restart beside a former member'],
-  setbacks: ['recover while closing', 'set-aside', 'renewal', 'a corrupt store', 'a hung disk'],
-  backup: [...ofBucket, ...ofSaves, 'only corrupt stores', 'a restore beside crashing pods'],
+  disasters: [
+    ...ofBucket,
+    ...ofSaves,
+    'only corrupt stores',
+    'a restore beside crashing pods',
+    'manual recovery',
+    'restart by a probe',
+  ],
   registry: [
     ...ofBucket,
     ...ofSaves,

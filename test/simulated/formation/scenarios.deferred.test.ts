@@ -1,4 +1,4 @@
-/** The ways in which other systems have formed two clusters or lost a quorum, and the scenarios of docs/discovery.md. */
+/** The ways in which other systems have formed two clusters or lost a quorum, and the scenarios of docs/deployments/volumes.md. */
 import { describe, expect, test } from 'vitest'
 import { inspected } from '../../../packages/conclave/src/peer/monitoring/inspection.ts'
 import { viewOf } from './oracle.ts'
@@ -192,8 +192,8 @@ describe('members', () => {
     expect(statusOf(world.leader!).changes[0]?.cause).toMatch('which was silent for 3000 ms')
   })
 
-  test('F4: without shrink, scaling to one replica stops writes and says so, and two tolerate no crash (rqlite#1133)', async () => {
-    const world = await settled(3, { shrink: false })
+  test('F4: with volumes, scaling to one replica stops writes and says so, and two tolerate no crash (rqlite#1133)', async () => {
+    const world = await settled(3)
     const [last, second, first] = world.running
     await world.close(first!)
     await world.advance(2 * replaceAfterMs)

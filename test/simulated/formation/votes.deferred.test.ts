@@ -13,6 +13,7 @@ import {
   statusOf,
   waitsIn,
 } from './steps.ts'
+import { deployed } from './registry/steps.ts'
 import { replaceAfterMs, type Replica, type World } from './world.ts'
 
 const voterCountIn = (world: World): number =>
@@ -24,66 +25,69 @@ async function timeOf(world: World, task: Promise<unknown>): Promise<number> {
   return world.nowMs - fromMs
 }
 
-describe('departures', () => {
+describe('departures with a registry', () => {
   test.each([0, 1, 2])(
     'F10: three replicas become one and three again, and replica %i stays',
     async (index) => {
-      const world = await settled(3)
-      const others = world.running.filter((_, at) => at !== index)
+      const deployment = await deployed(3)
+      const { world, service } = deployment
+      const others = service.running.filter((_, at) => at !== index)
 
-      for (const replica of others) await retire(world, [replica])
-      await world.settle()
+      for (const pod of others) await deployment.retire([pod])
+      await deployment.settle()
       expect(voterCountIn(world)).toBe(1)
-      await addReady(world)
-      expect(voterCountIn(world)).toBe(1)
-      await addReady(world)
+      await service.addMany(2)
 
-      await world.settle()
+      await deployment.settle()
       expect(voterCountIn(world)).toBe(3)
-      expect(others.flatMap((one) => world.warnings.get(one) ?? [])).not.toContain(
-        'CONCLAVE_NO_HANDOVER',
-      )
+      expect([...world.warnings.values()].flat()).not.toContain('CONCLAVE_NO_HANDOVER')
     },
   )
 
-  test.each([1, 2, 3])('F10: two of three are evicted together, seed %i', async (seed) => {
-    const world = await settled(3, {}, seed)
+  test('F10: two of three are evicted together', async () => {
+    const deployment = await deployed(3)
 
-    await retire(world, world.running.slice(0, 2))
+    await deployment.retire(deployment.pods.slice(0, 2))
 
-    await world.settle()
+    await deployment.settle(3_000)
   })
 
   test('F10: a replica closes while another one is dead', async () => {
-    const world = await settled(3)
-    const [dead, closing] = world.running
-    world.vanish(dead!)
+    const deployment = await deployed(3)
+    const [, dead, closing] = deployment.pods
+    deployment.world.vanish(dead!.replica)
 
-    await retire(world, [closing!])
+    await deployment.retire([closing!])
 
-    await world.settle()
-  })
-
-  test('F10: a close with little time shrinks without the wait', async () => {
-    const world = await settled(3)
-    await retire(world, [followersIn(world)[0]!])
-    const [closing] = followersIn(world)
-
-    await world.close(closing!, 900)
-    world.lose(closing!)
-
-    await world.settle()
+    await deployment.service.timeToWrite(3_000)
   })
 
   test('F10: five voters become three when three close and an observer stays', async () => {
-    const world = await settled(6, { voters: 5 })
+    const deployment = await deployed(6, { voters: 5 })
+    const { world, pods } = deployment
 
-    await retire(world, world.voters.slice(0, 3))
+    await deployment.retire(pods.filter((pod) => world.voters.includes(pod.replica)).slice(0, 3))
 
-    await world.settle(5)
+    await deployment.settle()
     expect(world.voters).toHaveLength(3)
   })
 
+  test('F11: replicas that are stopped within a second keep their votes', async () => {
+    const { world, service, pods } = await deployed(3)
+    const leader = world.leader!
+
+    await Promise.all(
+      pods
+        .toReversed()
+        .map((pod, at) => world.sleep(Math.max(0, 400 * at - 400)).then(() => service.close(pod))),
+    )
+
+    const { members } = leader.inside.started.core.announce().configuration!
+    expect(members.filter(({ role }) => role === 'voter').length).toBeGreaterThan(1)
+  })
+})
+
+describe('departures with volumes', () => {
   test.each([0, 1, 2])(
     'F11: after a full stop within a second, any two start again: without %i',
     async (index) => {
@@ -98,7 +102,6 @@ describe('departures', () => {
 
       await world.settle()
       expect(tookMs.at(-1)).toBeLessThan(1_000)
-      expect(world.warnings.get(all[2]!)).toContain('CONCLAVE_NO_HANDOVER')
     },
   )
 
@@ -141,55 +144,22 @@ describe('departures', () => {
     },
   )
 
-  test('F11: with static records, the last voter hands over to a replica that starts at a former address', async () => {
-    const world = newWorld()
-    world.dns = () => [1, 2, 3]
-    const [first, second, last] = (await world.addMany(3)) as [Replica, Replica, Replica]
-    await world.settle()
-    for (const replica of [first, second]) await retire(world, [replica])
-    await world.advance(3_000)
-
-    await Promise.all([retire(world, [last]), world.sleep(5_000).then(() => world.add({}, 1))])
-
-    await world.settle()
-    expect(world.oracle.ensembles.size).toBe(1)
-  })
-
-  test('after a staggered stop, the replicas start again in any order, and wait for the last voter', async () => {
+  test.each([0, 1, 2])('any two start again after a staggered stop: without %i', async (index) => {
     const world = await settled(3)
-    const [first, second, last] = world.running as [Replica, Replica, Replica]
-    for (const replica of [first, second, last]) await world.close(replica)
+    const all = world.running
+    for (const replica of all) await world.close(replica)
 
-    for (const replica of [first, second]) await world.start(replica)
-    await world.advance(6_000)
-    expect(waitsIn(world)).toEqual([expect.stringContaining(`voters ${last.id} do not answer`)])
-    await world.start(last)
+    world.lose(all[index]!)
+    for (const replica of world.replicas) await world.start(replica)
 
     await world.settle()
   })
-
-  test.each([0, 1, 2])(
-    'without shrink, any two start again after a staggered stop: without %i',
-    async (index) => {
-      const world = await settled(3, { shrink: false })
-      const all = world.running
-      for (const replica of all) await world.close(replica)
-
-      world.lose(all[index]!)
-      for (const replica of world.replicas) await world.start(replica)
-
-      await world.settle()
-    },
-  )
 })
 
 describe('rollouts', () => {
   test.each([
     [0, 3_000, plainHabits],
     [1_000, 3_000, plainHabits],
-    [0, 20_000, plainHabits],
-    [1_000, 20_000, plainHabits],
-    [3_000, 20_000, plainHabits],
     [300, 3_000, { ...plainHabits, unlistsStopping: true, maxRecords: 2 }],
     [300, 3_000, { ...plainHabits, lookupMs: 2_000 }],
   ])(
@@ -223,7 +193,7 @@ describe('rollouts', () => {
     await world.advance(1_500)
 
     for (const pod of leaving) {
-      platform.create(12_000, { bootstrap: false })
+      platform.create(5_000, { bootstrap: false })
       platform.stop(pod)
     }
     await platform.idle()
@@ -231,31 +201,6 @@ describe('rollouts', () => {
     await world.settle()
     expect(world.oracle.ensembles.size).toBe(1)
   })
-
-  test.each([2_800, 6_000])(
-    'F11: the last voters get their overtime, although they stall across its beginning for %i ms',
-    async (stallMs) => {
-      const world = newWorld()
-      const platform = new Platform(world)
-      const pods = [0, 0, 0].map((ms) => platform.create(ms))
-      await platform.idle()
-      await world.settle()
-      const leaving = world.running
-
-      for (const pod of pods) {
-        platform.create(14_000, { bootstrap: false })
-        platform.stop(pod)
-      }
-      await world.advance(7_500)
-      for (const replica of leaving) replica.pause()
-      await world.advance(stallMs)
-      for (const replica of leaving) replica.resume()
-      await platform.idle()
-
-      await world.settle()
-      expect(world.oracle.ensembles.size).toBe(1)
-    },
-  )
 
   test('F11: a successor is awaited although the first samples of a slow DNS server miss it', async () => {
     const world = newWorld()
@@ -296,7 +241,7 @@ describe('rollouts', () => {
     await world.settle()
   })
 
-  test.each([300, 3_000, 22_000])(
+  test.each([300, 3_000])(
     'F11: a single replica hands over to one that is listed in the same moment, and starts after %i ms',
     async (startMs) => {
       const world = newWorld()
@@ -330,7 +275,7 @@ describe('rollouts', () => {
       await platform.idle()
       await world.advance(2_500)
 
-      const third = platform.create(9_000, { bootstrap: false })
+      const third = platform.create(5_000, { bootstrap: false })
       platform.stop(second)
       await platform.idle()
 
@@ -341,24 +286,18 @@ describe('rollouts', () => {
   )
 
   test.each([
-    { timeoutMs: 20_000, shrink: true, seconds: 18, warnings: [] },
-    { timeoutMs: undefined, shrink: true, seconds: 25, warnings: ['CONCLAVE_WAITING'] },
-    { timeoutMs: undefined, shrink: false, seconds: 8, warnings: [] },
+    { timeoutMs: 20_000, seconds: 18 },
+    { timeoutMs: undefined, seconds: 8 },
   ])(
-    'F11: the last voter waits for a listed successor as long as close() allows, and says that none came: %j',
-    async ({ timeoutMs, shrink, seconds, warnings }) => {
-      const world = await settled(1, { bootstrap: 1, shrink })
+    'F11: the last voter waits for a listed successor as long as close() allows: %j',
+    async ({ timeoutMs, seconds }) => {
+      const world = await settled(1, { bootstrap: 1 })
       const [last] = world.running
       world.dns = () => [...world.ports, 99]
 
       const tookMs = await timeOf(world, world.close(last!, timeoutMs))
 
       expect(Math.round(tookMs / 1_000)).toBe(seconds)
-      expect(world.warnings.get(last!)).toEqual([
-        'CONCLAVE_BOOTSTRAP',
-        ...warnings,
-        'CONCLAVE_NO_HANDOVER',
-      ])
     },
   )
 })
@@ -438,16 +377,18 @@ describe('few replicas', () => {
 })
 
 test('F21: a stale member is not elected by one that has a later configuration, and all name the missing voter', async () => {
-  const world = await settled(3)
+  const world = await settled(4)
   const leader = world.leader!
   const [stale, later] = followersIn(world) as [Replica, Replica]
+  const heir = world.running.find((one) => !world.voters.includes(one))!
   const { id, configurationVersion } = statusOf(leader)
   world.crash(stale)
   world.delays.dataLagMs = 100
   world.close(later).catch(() => undefined)
   const hasLogged = (): boolean => statusOf(later).configurationVersion > configurationVersion
-  await world.until('the voters are about to shrink', hasLogged)
+  await world.until('the vote is about to move', hasLogged)
   world.lose(leader)
+  world.lose(heir)
   world.crash(later)
   world.delays.dataLagMs = 0
 
@@ -458,7 +399,7 @@ test('F21: a stale member is not elected by one that has a later configuration, 
   await world.advance(6_000)
 
   expect(viewOf(stale).acceptedEpoch).toBe(acceptedEpoch)
-  expect(waitsIn(world)).toEqual([expect.stringContaining(`voters ${id} do not answer: start`)])
+  expect(waitsIn(world)).toEqual([expect.stringContaining(`voters ${id}, ${heir.id} do not answer: start`)])
   const [own, other] = [stale, later].map((one) => one.inside.started.core.announce())
   const survivor = { ...own!, configuration: own!.configuration! }
   expect(recoveryRefusal(survivor, [[other!.address!, other!]])).toContain('has a newer log')

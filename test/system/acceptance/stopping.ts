@@ -57,7 +57,7 @@ function start(program: string, ensemble: string, prefix: readonly string[] = []
 }
 
 async function newEnsemble(count: number): Promise<string> {
-  return `${(await freePorts(count)).map((port) => `127.0.0.1:${port}`).join()}?volumes=false`
+  return `${(await freePorts(count)).map((port) => `127.0.0.1:${port}`).join()}?volumes=true`
 }
 
 /** Sends the signal, and returns the time until it has ended the process. */
@@ -124,7 +124,7 @@ const stopWithSlowFunction: Program = async (_, say) => {
   const addresses = ports.map((port) => `127.0.0.1:${port}`)
   // After the start, discovery also lists an address at which nothing listens.
   const replicas = ports.slice(1).map((port) => {
-    const peer = `ensemble: { discover: () => listed, volumes: false }, listen: { host: '127.0.0.1', port: ${port} }`
+    const peer = `ensemble: { discover: () => listed, volumes: true }, listen: { host: '127.0.0.1', port: ${port} }`
     const program = [
       `let listed = ${JSON.stringify(addresses.slice(1))}`,
       readme.replace('ensemble: process.env.ENSEMBLE', peer),

@@ -1,6 +1,6 @@
 /**
  * `npm run suite -- hardened`: recoveries, backups and restores in real containers that have a read-only root, no
- * capabilities and a user other than root. The only writable place is the data directory. Needs root and `runc`.
+ * capabilities and a user other than root. Only the data directory and the shared storage are writable. Needs root and `runc`.
  */
 import assert from 'node:assert/strict'
 import { chmodSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -23,7 +23,8 @@ const { folder: project } = await installedProject()
 await installedProgram('test/system/hardened/replica.ts')
 chmodSync(project, 0o755)
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-hardened-'))
-const [dns, backups] = [newVolume(scratch), newVolume(scratch)]
+const [dns, backups, shared] = [newVolume(scratch), newVolume(scratch), newVolume(scratch)]
+const onSharedStorage = { ENSEMBLE: 'file:///shared' }
 const containers: Container[] = []
 const begunMs = nowMs()
 /** The highest value of the counter that a replica has returned. */
@@ -49,16 +50,20 @@ async function conclave(volume: string, ...args: readonly string[]): Promise<voi
   assert.equal(await job.ended, 0, job.text)
 }
 
-/** Starts a pod on each volume, and makes discovery list them and the `running` ones. */
-async function start(volumes: readonly string[], running: readonly Pod[] = []): Promise<Pod[]> {
+/** Starts a pod on each volume, and makes discovery list them. */
+async function start(volumes: readonly string[], variables = {}): Promise<Pod[]> {
   const ports = await freePorts(2 * volumes.length)
   const pods = volumes.map((volume, index) => {
     const [peerPort, httpPort] = ports.slice(2 * index) as [number, number]
     const env = { PEER_PORT: String(peerPort), HTTP_PORT: String(httpPort), SECRET: 'a'.repeat(64) }
-    const container = run(['node', 'replica.mjs'], { '/data': volume, '/dns': dns }, env)
+    const container = run(
+      ['node', 'replica.mjs'],
+      { '/data': volume, '/dns': dns, '/shared': shared },
+      { ...env, ...variables },
+    )
     return { container, volume, peerPort, httpPort }
   })
-  list([...running, ...pods].map(({ peerPort }) => peerPort))
+  list(pods.map(({ peerPort }) => peerPort))
   return pods
 }
 
@@ -89,8 +94,9 @@ async function expectWrites(pods: readonly Pod[]): Promise<void> {
   }
 }
 
-async function deploy(): Promise<Pod[]> {
-  const pods = await start(emptyVolumes(3))
+async function deploy(variables = {}): Promise<Pod[]> {
+  count = 0
+  const pods = await start(emptyVolumes(3), variables)
   await expectWrites(pods)
   const { container } = pods[0]!
   assert.equal(await container.exec('id', '-u'), `${containerUser}\n`)
@@ -99,17 +105,17 @@ async function deploy(): Promise<Pod[]> {
   return pods
 }
 
-/** The last pod has written last, so it has every write. */
-async function recoversAutomatically(pods: readonly Pod[]): Promise<Pod[]> {
+async function recoversAutomatically(pods: readonly Pod[]): Promise<void> {
   const survivor = pods.at(-1)!
   await kill(pods.slice(0, -1))
-  const next = [...(await start(emptyVolumes(2), [survivor])), survivor]
+  const next = [...(await start(emptyVolumes(2), onSharedStorage)), survivor]
   await expectWrites(next)
-  assert.match(survivor.container.text, /CONCLAVE_RESTARTED.* The new ensemble is \d+/)
+  assert.ok(readdirSync(survivor.volume).some((name) => name.startsWith('recovered-')))
   say(`two are lost and replaced, and the survivor recovers by itself: counter ${count}`)
-  return next
+  await kill(next)
 }
 
+/** The last pod has written last, so it has every write. */
 async function recoversRunning(pods: readonly Pod[]): Promise<Pod> {
   const survivor = pods.at(-1)!
   await survivor.container.exec(...cli, 'backup', '/data/running.backup', '--dir', '/data')
@@ -137,7 +143,8 @@ async function restoresStopped(survivor: Pod): Promise<void> {
 }
 
 try {
-  await restoresStopped(await recoversRunning(await recoversAutomatically(await deploy())))
+  await recoversAutomatically(await deploy(onSharedStorage))
+  await restoresStopped(await recoversRunning(await deploy()))
 } catch (error) {
   for (const { text } of containers) console.log(`--- a container\n${text}`)
   throw error

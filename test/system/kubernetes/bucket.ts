@@ -8,23 +8,23 @@ import { Server } from '../acceptance/harness/storage/server.ts'
 import { documented } from './commands.ts'
 import { stateFolder } from './control-plane.ts'
 
+const secret = crypto.randomUUID()
 let server: Server | undefined
 
-export function hasBucket(): boolean {
-  return server !== undefined
-}
-
-/** Starts the server, and creates the secret that gives it to all later pods. */
-export async function createBucket(): Promise<void> {
-  server = await Server.start(stateFolder)
-  writeVariables('backup.env', { BACKUP: server.urlOf('shop'), ...server.credentials })
+/** Creates the secret of single.yaml, which makes the registry's bucket its backup. */
+export async function createBackupSecret(): Promise<void> {
+  writeVariables('backup.env', {
+    BACKUP: server!.urlOf('shop'),
+    SECRET: secret,
+    ...server!.credentials,
+  })
   await documented('create secret generic shop-backup')
 }
 
 /** Starts the server, and creates the secret of kubernetes.yaml, which makes it the ensemble. */
 export async function createRegistry(): Promise<void> {
   server = await Server.start(stateFolder)
-  const variables = { ENSEMBLE: server.urlOf('shop'), SECRET: crypto.randomUUID() }
+  const variables = { ENSEMBLE: server.urlOf('shop'), SECRET: secret }
   writeVariables('shop.env', { ...variables, ...server.credentials })
   await documented('create secret generic shop-env')
 }

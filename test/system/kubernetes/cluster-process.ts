@@ -1,6 +1,6 @@
 /** Process 1 of the namespaces that run.ts makes: starts the cluster, causes the events, and judges how they end. */
 import assert from 'node:assert/strict'
-import { createBucket, hasBucket } from './bucket.ts'
+import { createRegistry } from './bucket.ts'
 import { documented, unusedCommands } from './commands.ts'
 import { startControlPlane } from './control-plane.ts'
 import { events, type Event } from './events.ts'
@@ -21,40 +21,26 @@ async function untilJobRuns(): Promise<void> {
   await eventually('the job runs', () => nodes.lines.slice(length).some(isReport))
 }
 
-async function check(name: string, { cause, ending, needsBucket }: Event): Promise<void> {
+async function check(name: string, { cause, isCrash }: Event): Promise<void> {
   log(`event ${name}`)
-  if (needsBucket && !hasBucket()) {
-    await createBucket()
-    await shop.roll()
-  }
   await shop.conclave('create', `/${name}`, 'before')
-  const [firstLine, begunS] = [nodes.lines.findLastIndex(isReport), Date.now() / 1_000]
+  const firstLine = nodes.lines.findLastIndex(isReport)
   await cause(shop)
   await untilJobRuns()
 
   const lines = nodes.lines.slice(firstLine)
-  const warns = (code: string): boolean => lines.some(({ text }) => text.includes(code))
-  const isLost = ending === 'bootstraps'
-  assert.equal((await shop.conclave('ls', '/')).includes(name), !isLost, 'the data')
-  const bootstrapS = Math.max(...(await shop.metric('conclave_bootstrap_time_seconds')))
-  assert.equal(bootstrapS > begunS, isLost, 'the metric of a bootstrap')
-  const isLossless = ending === 'continues' || ending === 'restores'
-  if (isLossless || ending === 'recovers') {
-    assert.equal(warns('CONCLAVE_RESTARTED'), ending === 'recovers', 'a recovery')
-  }
+  assert.ok((await shop.conclave('ls', '/')).includes(name), 'the data')
   const reports = lines.filter(isReport)
   const times = new Set(reports.map(({ text }) => text.split(' ').pop()))
-  if (isLossless) assert.equal(times.size, reports.length, 'no run is repeated')
+  if (!isCrash) assert.equal(times.size, reports.length, 'no run is repeated')
   const pauses = reports.map(({ atMs }, at) => atMs - (reports[at - 1]?.atMs ?? atMs))
   const longestS = Math.round(Math.max(...pauses) / 1_000)
-  console.log(
-    `${name}: ${ending}; at most ${longestS} s between two runs of a job that is due every 5 s`,
-  )
+  console.log(`${name}: at most ${longestS} s between two runs of a job that is due every 5 s`)
 }
 
 for (let count = 0; count < 3; count += 1) await nodes.add()
-await documented('create secret generic shop --')
-await documented('apply --filename deployment.yaml')
+await createRegistry()
+await documented('apply --filename kubernetes.yaml')
 await untilJobRuns()
 for (const [name, event] of Object.entries(events)) {
   if (wanted.length === 0 || wanted.includes(name)) await check(name, event)

@@ -4,19 +4,16 @@ import { checkout, log, shell } from './shell.ts'
 
 const sources = [
   'docs/production/kubernetes.md',
-  'docs/deployments/dns-platforms.md',
-  'docs/deployments/listed-members.md',
-  'examples/deploy/deployment.yaml',
+  'docs/deployments/volumes.md',
+  'examples/deploy/kubernetes.yaml',
   'examples/deploy/single.yaml',
   'examples/deploy/stateful-set.yaml',
 ]
 const commandsIn = (file: string): string[] =>
   readFileSync(checkout + file, 'utf8').match(/kubectl [^`\n]+/g) ?? []
-const ofRegistry = commandsIn('examples/deploy/kubernetes.yaml')
-const commands = [...sources.flatMap(commandsIn), ...ofRegistry]
+const commands = sources.flatMap(commandsIn)
 
-/** Omits the commands of kubernetes.yaml, which registry/ runs in a cluster of its own. */
-export const unusedCommands = new Set(commands.filter((one) => !ofRegistry.includes(one)))
+export const unusedCommands = new Set(commands)
 
 export function kubectl(words: string): Promise<string> {
   log(`kubectl ${words}`)
@@ -28,5 +25,5 @@ export function documented(start: string, value = ''): Promise<string> {
   const command = commands.find((one) => one.startsWith(`kubectl ${start}`))
   if (command === undefined) throw new Error(`kubectl ${start} is not documented`)
   unusedCommands.delete(command)
-  return kubectl(command.slice('kubectl '.length).replace(/\b(POD|NODE|IMAGE)\b/, value))
+  return kubectl(command.slice('kubectl '.length).replace(/\bNODE\b/, value))
 }

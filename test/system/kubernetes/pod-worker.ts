@@ -75,13 +75,6 @@ export class PodWorker {
     }
   }
 
-  /** Asks `/readyz` at the peer's socket file, because only there a probe tells its reason. */
-  readiness(): Promise<string> {
-    const socketPath = 'fs.readFileSync("/data/admin.address", "utf8").trim()'
-    const script = `http.get({ socketPath: ${socketPath}, path: "/readyz" }, (response) => response.pipe(process.stdout))`
-    return this.sandbox.exec(['node', '-e', `'${script}'`]).catch(String)
-  }
-
   #numberOf(port: string | number): string | number {
     return this.#container.ports?.find(({ name }) => name === port)?.containerPort ?? port
   }

@@ -52,14 +52,6 @@ export class Workload {
     return (await this.#texts('/metrics')).map((text) => Number(sample.exec(text)?.[1]))
   }
 
-  /** Waits until `/readyz` of some pod gives this reason. */
-  says(reason: RegExp): Promise<void> {
-    return eventually(`a pod says ${reason.source}`, async () => {
-      const texts = await Promise.all(this.pods.map((one) => one.readiness()))
-      return texts.some((text) => reason.test(text))
-    })
-  }
-
   conclave(...words: string[]): Promise<string> {
     return this.pods[0]!.sandbox.exec(['node_modules/.bin/conclave', ...words, '--dir', '/data'])
   }

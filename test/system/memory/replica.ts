@@ -4,7 +4,6 @@
  */
 import { randomBytes, randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { join } from 'conclave/recipes'
 import { expressSessionStore } from 'conclave/stores'
@@ -22,9 +21,8 @@ const calls: Record<string, number> = {}
 const note = (name: string): void => void (calls[name] = (calls[name] ?? 0) + 1)
 const codeOf = (error: unknown): string => String((error as { code?: unknown }).code)
 
-const discover = async (): Promise<string[]> => (await readFile('/dns/peers', 'utf8')).split(',')
 const listen = { host: '127.0.0.1', port: Number(PEER_PORT) }
-const options = { dir: '/data', ensemble: { discover, volumes: false }, listen, secret: SECRET }
+const options = { dir: '/data', ensemble: 'file:///shared', listen, secret: SECRET }
 const onError = (error: unknown, work: string): void =>
   note(`${work.includes('report') ? 'job' : 'reported'} ${codeOf(error)}`)
 const app = await join(options, '/shop', { closeOnSignals: true, waitForSession: false, onError })

@@ -11,7 +11,7 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { chmodSync, mkdtempSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -51,7 +51,7 @@ class Deployment {
   readonly pods: Pod[] = []
   readonly #load: string
   readonly #limit: { readonly memoryMib: number } | { readonly diskMib: number }
-  readonly #dns = newVolume(scratch)
+  readonly #shared = newVolume(scratch)
 
   constructor(load: string, limit: { memoryMib: number } | { diskMib: number }) {
     this.#load = load
@@ -77,7 +77,6 @@ class Deployment {
       this.#start(ports[2 * at]!, ports[2 * at + 1]!),
     )
     this.pods.push(...added)
-    this.#list()
     await this.until('the new replicas take locks', () =>
       added.every(({ counts }) => counts.calls['lock ok']),
     )
@@ -101,26 +100,17 @@ class Deployment {
       project,
       args: ['node', 'replica.mjs'],
       env: { ...ports, LOAD: this.#load, SECRET: 'a'.repeat(64) },
-      volumes: { '/data': volume, '/dns': this.#dns },
+      volumes: { '/data': volume, '/shared': this.#shared },
       ...('memoryMib' in limit && { memoryBytes: limit.memoryMib * mib }),
     })
     const counts = { calls: {}, residentMib: 0, peakMib: 0 }
     return { container, volume, peerPort, httpPort, counts, isStopped: false }
   }
 
-  #list(): void {
-    writeFileSync(
-      join(this.#dns, 'next'),
-      this.running.map(({ peerPort }) => `127.0.0.1:${peerPort}`).join(),
-    )
-    renameSync(join(this.#dns, 'next'), join(this.#dns, 'peers'))
-  }
-
   async stop(pods: readonly Pod[], signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     for (const pod of pods) pod.isStopped = true
     await Promise.all(pods.map(({ container }) => container.stop(signal)))
     for (const { volume } of 'diskMib' in this.#limit ? pods : []) execFileSync('umount', [volume])
-    this.#list()
   }
 
   /** Returns how many calls of all pods have ended so, such as `lock ok`. */
@@ -170,7 +160,7 @@ async function replaceAndRecover(service: Deployment): Promise<void> {
   service.say('two replicas are lost')
   await service.stop(service.running.slice(1), 'SIGKILL')
   await service.add(2)
-  assert.ok(service.hasWarned('CONCLAVE_RESTARTED'))
+  assert.ok(readdirSync(service.running[0]!.volume).some((name) => name.startsWith('recovered-')))
   service.say('the oldest one has recovered')
 }
 

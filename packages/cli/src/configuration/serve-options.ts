@@ -25,9 +25,9 @@ export const serveFlags = {
       'discover replicas at s3://…, postgres://…, dns://name:7000, srv://name or a:7000,b:7000; or list peers',
   },
   volumes: {
-    value: 'true|false',
+    value: 'true',
     about:
-      'with discovery: whether a replica comes back with its directory; if not, a lost quorum heals itself',
+      'confirms that a replica comes back with its directory; discovery without shared storage needs it',
   },
   voters: { value: 'NUMBER', about: 'with discovery: how many replicas vote; default: 3' },
   'no-bootstrap': { about: 'with discovery: only join an ensemble, and never bootstrap one' },
@@ -90,7 +90,7 @@ export const usage = `conclave serve [flags]
 Runs one peer as a process, with a port for ZooKeeper clients. Without flags it runs alone:
 clients connect to 127.0.0.1:2181, and the data is in ./conclave-data.
 
-With --ensemble s3://bucket/shop, postgres://host/shop or dns://name:7000, identical replicas find each other, and need no --id.
+With --ensemble s3://bucket/shop, postgres://host/shop or 'dns://name:7000?volumes=true', identical replicas find each other, and need no --id.
 A list of all peers is fixed, and each has its --id: --ensemble 1=host:port,2=host:port,3=host:port:observer.
 
 ${flagLines(serveFlags)}

@@ -5,7 +5,7 @@ import type { RelayAccess } from '@conclave/net'
 import { badOption } from '@conclave/runtime'
 import type { FoundServer } from '@conclave/zookeeper'
 import type { AddressSource } from '../options/discovery-options.ts'
-import { databaseOf, resolveOptions, type PeerOptions } from '../options/options.ts'
+import { databaseOf, resolveSharedOptions, type PeerOptions } from '../options/options.ts'
 import { clientLimitsOf } from '../options/raised-limits.ts'
 import { openArchive } from '../archive/open-archive.ts'
 import type { Host } from '../peer/host.ts'
@@ -30,7 +30,7 @@ export class Service implements FoundService, Pick<Host, 'identity' | 'relayAcce
     // A client has no directory and no port to protect, and may lack the files that the option zookeeper names.
     const unused = { replica: undefined, dir: '.', insecure: true, zookeeper: undefined }
     const options =
-      given.ensemble === 'standalone' ? undefined : resolveOptions({ ...given, ...unused })
+      given.ensemble === 'standalone' ? undefined : resolveSharedOptions({ ...given, ...unused })
     if (!options?.discovery || options.network === null) {
       const advice =
         "a client finds replicas by their shared storage, DNS, their addresses or a function; reach other peers with 'zk://host:2181' or 'unix:DIR'"

@@ -33,23 +33,22 @@ import {
 export interface EnsembleDiscovery {
   /**
    * Where the replicas are. `'s3://bucket/shop'`, `'postgres://user:password@host/shop'`, or any other URL of the option
-   * `backup`: they register there, and keep their data there. That implies `volumes: false` and `bootstrap: 1`; `?port=7001`
+   * `backup`: they register there, and keep their data there. That implies `bootstrap: 1`; `?port=7001`
    * sets their port. In a database's URL, each of Conclave's settings begins with `conclave.`: `?conclave.port=7001`.
    * `'dns://shop.internal:7000'`: at the A and AAAA records of this name. `'srv://name'`: at
    * its SRV records. Both can name a DNS server first: `'srv://127.0.0.1:8600/name'`. `'a:7000,b:7000,c:7000'`, or an
    * array: at these addresses. A function returns `'host:port'` strings, and is called every few seconds. Replicas that
    * are not ready must be included. A string can end with the other settings:
-   * `'dns://shop.internal:7000?name=shop-prod&bootstrap=2'`.
+   * `'dns://shop.internal:7000?volumes=true&name=shop-prod'`.
    */
   readonly discover:
     | string
     | readonly string[]
     | (() => readonly string[] | PromiseLike<readonly string[]>)
   /**
-   * Whether a replica comes back with its directory. `true`: no acknowledged write is lost, and the service may have to
-   * wait for its disks. `false`: after the loss of a quorum, the replicas start the ensemble again by themselves, and
-   * the last writes can be lost unless there is shared storage. Default: neither; votes move to new replicas as they replace old ones, and a lost
-   * quorum needs `conclave recover`.
+   * Confirms that each replica comes back with its directory. A replica needs `true` unless `discover` is shared storage, and
+   * `false` is refused. No
+   * acknowledged write is lost while the volumes survive, and the service may have to wait for them. Default: none.
    */
   readonly volumes?: boolean | undefined
   /**
@@ -68,12 +67,6 @@ export interface EnsembleDiscovery {
    * starting them empty. Default: true.
    */
   readonly bootstrap?: boolean | number | undefined
-  /**
-   * Whether the set of voters shrinks to the remaining replicas when too many voters close. If it does not, any
-   * majority can restart the ensemble after the replicas were stopped one by one. Must be the opposite of `volumes`, if
-   * both are set. Default: true, unless `volumes` is true.
-   */
-  readonly shrink?: boolean | undefined
   /**
    * The `'host:port'` at which the others reach this peer. Default: the discovered address at which it finds itself; with
    * shared storage, that of `listen`, or else those of its network interfaces.
@@ -99,15 +92,19 @@ export type AddressSource =
 /** The checked options of discovery. */
 export interface Discovery extends PolicyOptions {
   readonly source: AddressSource
+  /** True if `volumes` is set. Clients and tools need not set it. */
+  readonly hasVolumes: boolean
 }
 
 type PolicyOptions = Omit<FormationOptions, keyof StoredIdentity>
 
 const textKeys = ['name', 'zone', 'address']
-const settingKeys = [...textKeys, 'voters', 'bootstrap', 'volumes', 'shrink', 'replaceAfterMs']
+const settingKeys = [...textKeys, 'voters', 'bootstrap', 'volumes', 'replaceAfterMs']
 /** What the URL of a registry can have beside the settings of its place. */
 export const registryKeys = [...settingKeys, 'port']
 const defaultReplaceAfterMs = 15_000
+const waysOn =
+  'without shared storage, each replica must come back with its directory. Either give each one a volume, and set volumes=true, or make shared storage the ensemble, such as \'postgres://host/shop\'. To keep the data of a running service, first follow "Discovery without volumes" in docs/production/upgrading.md'
 const forms =
   "'dns://name:7000', 'srv://name' or 'a:7000,b:7000,c:7000', or a bucket such as 's3://bucket/shop', or a database such as 'postgres://host/shop'"
 
@@ -122,6 +119,7 @@ export function usesDiscovery(value: unknown): boolean {
 export function discoveryOption(value: unknown): Discovery {
   const isShort = typeof value === 'string' || Array.isArray(value)
   const given = isShort ? { discover: value } : (value as Bag)
+  refuseShrink(given)
   refuseUnknownKeys(given, ['discover', ...settingKeys], 'ensemble.')
   const key = isShort ? 'ensemble' : 'ensemble.discover'
   const location = isArchiveUrl(given['discover'])
@@ -144,7 +142,7 @@ export function discoveryOption(value: unknown): Discovery {
     name: nameOption(bag),
     voters,
     founderCount: founderCountOption(bag, voters ?? defaultVoterCount),
-    ...volumesOption(bag),
+    hasVolumes: volumesOption(bag),
     address: address === undefined ? undefined : addressOption(address, 'ensemble.address'),
     zone: zoneOption(bag),
     replaceAfterMs: replaceAfterOption(bag),
@@ -169,15 +167,16 @@ function withRegistrySettings(given: Bag): Bag {
     given,
     query.filter(([key]) => registryKeys.includes(key)),
   )
-  const implied = { volumes: false, shrink: true, bootstrap: 1 }
-  const { bootstrap } = bag
-  for (const [key, value] of Object.entries(implied)) {
-    if ((bag[key] ?? value) === value || (key === 'bootstrap' && typeof bootstrap === 'boolean'))
-      continue
-    const hint = `shared storage as the ensemble means ${key}=${String(value)}; leave ${key} out, or use 'dns://name:7000' with the option backup`
-    throw badOption(`ensemble.${key}`, bag[key], hint)
+  const { volumes, bootstrap = 1 } = bag
+  const alternative = "or use 'dns://name:7000?volumes=true' with the option backup"
+  if (volumes !== undefined) {
+    const hint = `shared storage as the ensemble needs no volumes; leave volumes out, ${alternative}`
+    throw badOption('ensemble.volumes', volumes, hint)
   }
-  return { ...bag, ...implied, ...(bootstrap === false && { bootstrap }) }
+  if (bootstrap === 1 || typeof bootstrap === 'boolean')
+    return { ...bag, bootstrap: bootstrap === false ? false : 1 }
+  const hint = `shared storage as the ensemble means bootstrap=1; leave bootstrap out, ${alternative}`
+  throw badOption('ensemble.bootstrap', bootstrap, hint)
 }
 
 /** Merges the query string of `discover` into the options, so that one environment variable can hold all settings. */
@@ -186,6 +185,7 @@ function withQuery(given: Bag): Bag {
   if (typeof discover !== 'string' || !discover.includes('?')) return given
   const at = discover.indexOf('?')
   const query = [...new URLSearchParams(discover.slice(at + 1).trim())]
+  refuseShrink(Object.fromEntries(query))
   refuseUnknownKeys(Object.fromEntries(query), settingKeys, 'ensemble.')
   return withSettings({ ...given, discover: discover.slice(0, at) }, query)
 }
@@ -288,15 +288,19 @@ function founderCountOption({ bootstrap = true }: Bag, voterCount: number): numb
   return integerOption(bootstrap, 'ensemble.bootstrap', { min: 1, max: maxPeerId, what })
 }
 
-/** Checks `volumes` and `shrink`. `volumes` implies `shrink = !volumes`, so a contradicting `shrink` is refused. */
-function volumesOption(bag: Bag): Pick<PolicyOptions, 'volumes' | 'shrink'> {
-  const [volumes, shrink] = ['volumes', 'shrink'].map((key) =>
-    bag[key] === undefined ? undefined : flagOption(bag[key], `ensemble.${key}`),
-  )
-  if (volumes === undefined) return { shrink: shrink ?? true }
-  if (shrink !== volumes) return { volumes, shrink: !volumes }
-  const hint = `it contradicts volumes=${String(volumes)}, which means shrink=${String(!volumes)}; leave shrink out`
-  throw badOption('ensemble.shrink', shrink, hint)
+function volumesOption({ volumes }: Bag): boolean {
+  if (volumes === false) throw badOption('ensemble.volumes', volumes, waysOn)
+  return flagOption(volumes, 'ensemble.volumes')
+}
+
+function refuseShrink({ shrink }: Bag): void {
+  if (shrink !== undefined) throw badOption('ensemble.shrink', shrink, `leave it out; ${waysOn}`)
+}
+
+/** Throws `BAD_OPTION` unless something outlives this replica's process: shared storage, or a volume. */
+export function requireLastingData({ source, hasVolumes }: Discovery): void {
+  if (source.type !== 'registry' && !hasVolumes)
+    throw badOption('ensemble.volumes', undefined, waysOn)
 }
 
 function nameOption({ name }: Bag): string | undefined {

@@ -73,7 +73,7 @@ export function ensembleOption(value: unknown, ownId: unknown): readonly ListedM
     throw badOption(
       'ensemble',
       value,
-      "list every peer as { id, host, port }, or pass 'standalone', or where to discover them: 'dns://name:7000'",
+      "list every peer as { id, host, port }, or pass 'standalone', or where to discover them: 'dns://name:7000?volumes=true'",
     )
   }
   const members = value.map((one: unknown, index) =>

@@ -30,6 +30,7 @@ import { withoutEnsemble } from './development.ts'
 import {
   backupOption,
   discoveryOption,
+  requireLastingData,
   usesDiscovery,
   type Discovery,
   type EnsembleDiscovery,
@@ -138,7 +139,7 @@ export interface ReplicaOptions extends Omit<OpenOptions, 'id' | 'ensemble'> {
   readonly id?: undefined
   /**
    * How the replicas find each other: an `EnsembleDiscovery`, or just the value of its `discover`, such as
-   * `'s3://bucket/shop'`, `'postgres://user:password@host/shop'` or `'dns://shop.internal:7000'`. They form an ensemble and
+   * `'s3://bucket/shop'`, `'postgres://user:password@host/shop'` or `'dns://shop.internal:7000?volumes=true'`. They form an ensemble and
    * replace its members by themselves. Pass `'standalone'` for a single peer without a network.
    */
   readonly ensemble: string | readonly string[] | EnsembleDiscovery
@@ -206,6 +207,13 @@ const openKeys = [
 
 /** Checks the options of `open`. Throws `BAD_OPTION` for the first invalid one. */
 export function resolveOptions(given: unknown): PeerOptions {
+  const options = resolveSharedOptions(given)
+  if (options.discovery !== null) requireLastingData(options.discovery)
+  return options
+}
+
+/** Checks them as far as a client shares them with a replica. */
+export function resolveSharedOptions(given: unknown): PeerOptions {
   const bag = requireBag(given, 'the argument of open()')
   const { replica = true } = bag
   if (replica !== true) {

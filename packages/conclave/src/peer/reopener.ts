@@ -25,7 +25,7 @@ import type { PeerEvents, Status } from './api/peer.ts'
 export interface Reopening {
   /** Opens the next backend, which continues the pause of the last one. Rejects like `open()`. */
   readonly open: (pausedSinceMs: number | undefined) => Promise<PeerBackend>
-  /** With `volumes: false`: the peer reopens even during `close()`, to hand its recovered data over (F19). */
+  /** With a registry: the peer reopens even during `close()`, to hand its recovered data over (F19). */
   readonly handsOverData: boolean
   readonly clock: Clock
 }

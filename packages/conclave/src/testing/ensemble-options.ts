@@ -25,7 +25,7 @@ export interface EnsembleOptions {
    */
   readonly bucket?: boolean | undefined
   /**
-   * Makes the peers identical replicas that discover each other, with these options of `ensemble`. The test can then
+   * Makes the peers identical replicas with volumes that discover each other, with these options of `ensemble`. The test can then
    * `add` and `replace` replicas. Default: false.
    */
   readonly discovery?: boolean | Pick<EnsembleDiscovery, 'voters' | 'replaceAfterMs'> | undefined
@@ -143,7 +143,8 @@ export function replicaOptions(
     readonly secret?: readonly string[] | undefined
   },
 ): PeerOptions {
-  return inMemory({ ensemble: { discover: () => [], ...policy }, ...others })
+  const source = policy.discover === undefined && { discover: () => [], volumes: true }
+  return inMemory({ ensemble: { ...source, ...policy }, ...others })
 }
 
 function inMemory(options: object): PeerOptions {

@@ -271,7 +271,7 @@ export class TestMember {
     const clock = new PeerClock(time, new Random(seed, 'step', stream))
     const dependencies = this.#dependenciesOf(clock, stream)
     const started = await this.#startPeer(dependencies)
-    const handsOverData = this.#options.discovery?.volumes === false
+    const handsOverData = this.#options.discovery?.source.type === 'registry'
     const reopening = { open: () => this.#reopen(), handsOverData, clock }
     const lifecycle = bucket && new Reopener(started.backend, reopening)
     const lastingPeer = lifecycle

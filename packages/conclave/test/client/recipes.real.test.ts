@@ -15,10 +15,12 @@ const tls = { ...certificate('server'), ca: authority, servername: 'localhost' }
 
 test.each([
   ['a certificate and no secret', () => ({ tls, secret: undefined })],
-  ['DNS', (port: number) => ({ ensemble: `dns://localhost:${port}?bootstrap=1` })],
+  ['DNS', (port: number) => ({ ensemble: `dns://localhost:${port}?volumes=true&bootstrap=1` })],
   [
     'a function',
-    (port: number) => ({ ensemble: { discover: () => [`127.0.0.1:${port}`], bootstrap: 1 } }),
+    (port: number) => ({
+      ensemble: { discover: () => [`127.0.0.1:${port}`], volumes: true, bootstrap: 1 },
+    }),
   ],
 ])('clients with %s share locks, results, maps and messages', async (_, optionsFor) => {
   const [port = 0] = await freePorts(1)

@@ -38,11 +38,18 @@ test('replicas on one machine share a list of addresses, and each takes a free o
   const ensemble = (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join(', ')
   const peers: Peer[] = []
   for (let count = 0; count < 3; count += 1) {
-    peers.push(await openReplica({ dir: await temporaryFolder(), ensemble }))
+    peers.push(
+      await openReplica({
+        dir: await temporaryFolder(),
+        ensemble: { discover: ensemble, volumes: true },
+      }),
+    )
   }
   await Promise.all(peers.map((peer) => peer.ready()))
 
-  await expect(openReplica({ dir: await temporaryFolder(), ensemble })).rejects.toMatchObject({
+  await expect(
+    openReplica({ dir: await temporaryFolder(), ensemble: { discover: ensemble, volumes: true } }),
+  ).rejects.toMatchObject({
     code: 'LISTEN_FAILED',
   })
   expect(
@@ -107,6 +114,7 @@ test('F7: a listed ensemble moves to discovery by rolling restarts, and cannot g
     await peers[index]!.close()
     const ensemble = {
       discover: () => [...replicas.addresses],
+      volumes: true,
       address: `127.0.0.1:${places[index]!.port}`,
     }
     peers[index] = await openReplica({ dir: listed[index]!.dir, ensemble, secret })

@@ -1,8 +1,9 @@
-/** A running peer gets another store, by `recover` or because it has no volumes: it opens again in place, and its application continues. */
+/** A running peer gets another store, by `recover` or because its ensemble was replaced: it opens again in place, and its application continues. */
 import { mkdtempSync } from 'node:fs'
 import { cp, mkdir, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { machineClock } from '@conclave/runtime'
 import { setStoreAside, StoppedStore } from '@conclave/storage'
 import { share, type EnsembleDiscovery, type Peer } from 'conclave'
@@ -206,14 +207,15 @@ test('a shared peer is recovered once, and everybody who shares it gets new sess
   expect(failures).toEqual([])
 })
 
-test('without volumes, a superseded replica sets its files aside, joins, and its app continues', async () => {
+test('with shared storage, a superseded replica sets its files aside, joins, and its app continues', async () => {
+  const shared = { discover: pathToFileURL(await temporaryFolder()).href }
   const replicas = new Replicas()
   const warnings = warningsOf('CONCLAVE_RESTARTED')
-  const { peer: seed, options } = await loneSurvivor('inline', replicas, { volumes: false })
+  const { peer: seed, options } = await loneSurvivor('inline', replicas, shared)
   const { ensembleId, formerEnsembleId } = await recover({ dir: options.dir, force: true })
   await (await seed.session()).set('/a', 'newer')
 
-  const { peer, options: own } = await loneSurvivor('worker', replicas, { volumes: false }, 1)
+  const { peer, options: own } = await loneSurvivor('worker', replicas, shared, 1)
   await using app = await join(peer, '/shop')
 
   expect(await app.counter('orders').add()).toBe(1)
@@ -223,8 +225,9 @@ test('without volumes, a superseded replica sets its files aside, joins, and its
   expect(warnings[1]).toContain(`The former files are in ${own.dir}`)
 })
 
-test('without volumes, a replica takes its files back if their successor is gone before it has synced', async () => {
-  const { peer, options } = await loneSurvivor('inline', new Replicas(), { volumes: false })
+test('with shared storage, a replica takes its files back if their successor is gone before it has synced', async () => {
+  const shared = { discover: pathToFileURL(await temporaryFolder()).href }
+  const { peer, options } = await loneSurvivor('inline', new Replicas(), shared)
   const { ensembleId, directoryId } = peer.status()
   await peer.close(atOnce)
   const stopped = await StoppedStore.open(options.dir)
@@ -241,10 +244,11 @@ test('without volumes, a replica takes its files back if their successor is gone
   expect(empty.status().lastRestart).toBeUndefined()
 })
 
-test('without volumes, a peer that is closed during its recovery opens again, and hands its data over', async () => {
+test('with shared storage, a peer that is closed during its recovery opens again, and hands its data over', async () => {
+  const shared = { discover: pathToFileURL(await temporaryFolder()).href }
   const replicas = new Replicas()
-  const { peer, options } = await loneSurvivor(thread, replicas, { volumes: false })
-  const heir = await openReplica(await replicas.next({ volumes: false }))
+  const { peer, options } = await loneSurvivor(thread, replicas, shared)
+  const heir = await openReplica(await replicas.next(shared))
   const session = await peer.session({ readOnly: true })
   const stopped = new Promise((resolve) => session.alive.addEventListener('abort', resolve))
   const recovering = recover({ dir: options.dir, force: true })
@@ -256,5 +260,4 @@ test('without volumes, a peer that is closed during its recovery opens again, an
   expect(await waiting).toContain('is closed: open it again')
   expect(await peer.closed).toBeUndefined()
   expect(await textAt(heir, '/a')).toBe('kept')
-  expect(await readdir(options.dir)).toContain('led-at')
 })

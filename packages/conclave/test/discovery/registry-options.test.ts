@@ -11,10 +11,10 @@ test.each([
   'gs://bucket/shop',
   'az://account/container/shop',
   'file:///mnt/shop',
-])('%s implies the backup, no volumes, and a start with one replica', (label) => {
+])('%s implies the backup, and a start with one replica', (label) => {
   expect(resolve({ ensemble: ` ${label}\n`, backup: '' })).toMatchObject({
     archive: { label },
-    discovery: { volumes: false, founderCount: 1 },
+    discovery: { founderCount: 1 },
   })
 })
 
@@ -31,8 +31,9 @@ test('the query has settings of both kinds, and backup may repeat it', () => {
 
 test.each([
   [{ backup: 's3://bucket/other' }, 'leave backup out'],
-  [{ ensemble: 's3://bucket/shop?volumes=true' }, 'means volumes=false'],
-  [{ ensemble: { discover: 's3://bucket/shop', shrink: false } }, 'means shrink=true'],
+  [{ ensemble: 's3://bucket/shop?volumes=true' }, 'leave volumes out'],
+  [{ ensemble: 's3://bucket/shop?volumes=false' }, 'leave volumes out'],
+  [{ ensemble: { discover: 's3://bucket/shop', shrink: false } }, 'leave it out'],
   [{ ensemble: 's3://bucket/shop?bootstrap=3' }, 'means bootstrap=1'],
   [{ ensemble: 's3://bucket/shop?regoin=eu' }, "Write 's3://bucket/shop?region=eu'"],
   [

@@ -25,10 +25,15 @@ export class Replicas {
   /** Returns the options of a new replica, which discovery returns from now on. */
   async next(ensemble: Partial<EnsembleDiscovery> = {}): Promise<ReplicaOptions> {
     const [port = 0] = await freePorts(1)
+    const isShared = typeof ensemble.discover === 'string'
     this.addresses.add(`127.0.0.1:${port}`)
     return {
       dir: await temporaryFolder(),
-      ensemble: { discover: () => [...this.addresses], ...ensemble },
+      ensemble: {
+        discover: () => [...this.addresses],
+        ...(!isShared && { volumes: true }),
+        ...ensemble,
+      },
       listen: { host: '127.0.0.1', port },
       secret,
       ...this.#more,

@@ -3,12 +3,16 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { listenCandidates } from '../../src/options/network-options.ts'
-import { resolveOptions, type PeerOptions } from '../../src/options/options.ts'
+import {
+  resolveOptions,
+  resolveSharedOptions,
+  type PeerOptions,
+} from '../../src/options/options.ts'
 import { lookUp, searchNames } from '../../src/peer/discovery/look-up.ts'
 import { authority, certificate } from '../certificates.ts'
 
 const resolved = (ensemble: unknown, more: object = {}): PeerOptions =>
-  resolveOptions({ dir: 'd', ensemble, secret: 'the secret of this test', ...more })
+  resolveSharedOptions({ dir: 'd', ensemble, secret: 'the secret of this test', ...more })
 const at = (host: string, port = 7000): { host: string; port: number } => ({ host, port })
 
 describe('the option ensemble', () => {
@@ -28,8 +32,8 @@ describe('the option ensemble', () => {
     '%s can hold every setting',
     (discover) => {
       const query =
-        'name=shop-prod&bootstrap=2&voters=5&zone=1&shrink=false&address=[::1]:1&replaceAfterMs=2000'
-      const settings = { name: 'shop-prod', bootstrap: 2, voters: 5, zone: '1', shrink: false }
+        'name=shop-prod&bootstrap=2&voters=5&zone=1&volumes=true&address=[::1]:1&replaceAfterMs=2000'
+      const settings = { name: 'shop-prod', bootstrap: 2, voters: 5, zone: '1', volumes: true }
       const { discovery } = resolved({
         discover,
         ...settings,
@@ -41,7 +45,7 @@ describe('the option ensemble', () => {
       expect(resolved({ discover: `${discover}?${query}`, voters: 5, zone: '' }).discovery).toEqual(
         discovery,
       )
-      expect(discovery).toMatchObject({ name: 'shop-prod', founderCount: 2, shrink: false })
+      expect(discovery).toMatchObject({ name: 'shop-prod', founderCount: 2, hasVolumes: true })
     },
   )
 
@@ -57,14 +61,20 @@ describe('the option ensemble', () => {
   })
 
   test.each([
-    ['', undefined, true],
-    ['volumes=true', true, false],
-    ['volumes=true&shrink=false', true, false],
-    ['volumes=false&shrink=true&bootstrap=false', false, true],
-  ])('with ?%s, volumes is %s and shrink is %s', (query, volumes, shrink) => {
-    const { discovery } = resolved(`dns://shop:7000?${query}`)
-
-    expect([discovery?.volumes, discovery?.shrink]).toEqual([volumes, shrink])
+    'dns://shop:7000',
+    'dns://shop:7000?volumes=false',
+    'srv://shop?volumes=true&shrink=false',
+    'a:7000,b:7000?shrink=true',
+    { discover: ['a:7000'] },
+    { discover: () => [] },
+    { discover: 'dns://shop:7000', volumes: false },
+    { discover: 'dns://shop:7000', shrink: false },
+  ])('a replica refuses %j, with or without backup, and names both ways on', (ensemble) => {
+    for (const backup of [undefined, 's3://bucket/shop']) {
+      expect(() => resolveOptions({ dir: 'd', insecure: true, ensemble, backup })).toThrow(
+        /set volumes=true, or make shared storage the ensemble.*upgrading\.md/,
+      )
+    }
   })
 
   test('a standalone peer needs no id, and ignores a secret', () => {
@@ -93,8 +103,6 @@ describe('the option ensemble', () => {
     [`${discover}?bootstrap`, {}, 'ensemble.bootstrap is ""'],
     [`${discover}?shrink=no`, {}, 'ensemble.shrink is "no"'],
     [`${discover}?volumes=none`, {}, 'ensemble.volumes is "none"'],
-    [`${discover}?volumes=false&shrink=false`, {}, 'shrink is false: it contradicts volumes=false'],
-    [{ discover, volumes: true, shrink: true }, {}, 'shrink is true: it contradicts volumes=true'],
     [`${discover}?voters=2`, {}, 'odd number'],
     [`${discover}?name=`, {}, 'ensemble.name is ""'],
     [`${discover}?name=a?bootstrap=false`, {}, 'separate settings with &'],

@@ -30,8 +30,8 @@ async function warningsOf(check: (checks: Checks) => unknown): Promise<string[]>
   }
 }
 
-const inDns = 'dns://shop.invalid:7000'
-const onThisMachine = '127.0.0.1:7000,127.0.0.1:7001,127.0.0.1:7002'
+const inDns = 'dns://shop.invalid:7000?volumes=true'
+const onThisMachine = '127.0.0.1:7000,127.0.0.1:7001,127.0.0.1:7002?volumes=true'
 
 const resolving = (options: object) => () => resolve({ dir: 'data', ensemble: inDns, ...options })
 

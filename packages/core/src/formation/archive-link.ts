@@ -225,7 +225,7 @@ export class ArchiveLink {
     const isCutOff = ['bootstrap-pending', 'recovery-pending', 'recovery-blocked'].includes(
       obstacle.type,
     )
-    const mayRun = !this.applicant.hasSeenClosedHead && !this.applicant.terms.holdsClaim
+    const mayRun = !this.applicant.hasSeenClosedHead && !this.applicant.isRestoring
     const unreached = isCutOff && mayRun && describeUnreached(this.#discovered, this.#options)
     if (!unreached) return reason
     const { wait } = this.applicant
@@ -236,14 +236,6 @@ export class ArchiveLink {
   /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays or replaces that. */
   #reasonFor(obstacle: Obstacle): Reason | null {
     const { wait, hasSeenChain } = this.applicant
-    if (obstacle.type === 'too-few-to-bootstrap' && this.applicant.awaitsOthers)
-      return (
-        wait ??
-        notRoutine(
-          `discovery finds ${String(obstacle.found)} of ${String(obstacle.needed)} replicas; after 30 s, this one restores from the shared storage without the others`,
-          null,
-        )
-      )
     if (obstacle.type === 'bootstrap-pending')
       return wait ?? (hasSeenChain ? notRoutine(describePendingRestore(0), null) : null)
     if (obstacle.type === 'recovery-blocked' && obstacle.blocker.type === 'all-stores-corrupt')

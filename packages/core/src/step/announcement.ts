@@ -70,7 +70,7 @@ export interface Announcement {
    * application has been shutting down for a while, and still needs its sessions (F22).
    */
   readonly isNearDeadline: boolean
-  /** Only from a peer with `volumes=false`. */
+  /** Only from a peer with a registry. */
   readonly healing?: HealingClaims | undefined
   /** True if the sender's disk hangs (F20). */
   readonly isDiskHung?: boolean | undefined
@@ -147,7 +147,7 @@ export function votersAwaitedBy(sender: Announcement, present: readonly PeerId[]
   })
 }
 
-/** The state that replicas without volumes exchange to agree on the automatic recovery of a lost ensemble. */
+/** The state that replicas with a registry exchange to agree on the automatic recovery of a lost ensemble. */
 export interface HealingClaims {
   /** The hold time: how long the replicas must agree on `dataView` first, given the sessions in the sender's log. */
   readonly holdMs: number

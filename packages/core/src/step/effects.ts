@@ -18,7 +18,6 @@ import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
 import type { ArchiveEffect, SaveEffect, WatchRecord } from './archive.ts'
 import type { LogRecord } from './log-record.ts'
 import type { Reason } from './reason.ts'
-import type { HoldRecord } from './recovered-state.ts'
 import type { RegistryUse } from './registry.ts'
 import type { Reopening } from './reopening.ts'
 import type { ZnodeReading } from '../state/read.ts'
@@ -206,10 +205,6 @@ export type FormationEffect =
   | { readonly type: 'probe'; readonly address: MemberAddress }
   /** Store this flag durably in the data directory. Answered by `directory-marked`. */
   | { readonly type: 'mark-directory'; readonly mark: DirectoryMark }
-  /** Try to record in the data directory that the peer had a leader at this time (`ledAtMs`). Not answered. */
-  | { readonly type: 'persist-leader-time'; readonly wallMs: number }
-  /** Try to record this in the data directory (`held`). Not answered. */
-  | { readonly type: 'persist-hold'; readonly record: HoldRecord }
   /** Try to record this in the data directory (`watched`). Not answered. */
   | { readonly type: 'persist-watch'; readonly record: WatchRecord }
   /** Emit a warning for the operator. Not answered. */

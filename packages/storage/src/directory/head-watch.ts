@@ -1,6 +1,6 @@
 /**
  * Reads and writes the file `head-watch`, which records what a waiting peer has observed of its archive's head (B3, B10).
- * Like `held-for`, it is not synced, and errors are ignored: without it, the peer begins like a new one.
+ * It is not synced, and errors are ignored: without it, the peer begins like a new one.
  */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -63,12 +63,6 @@ export class MemoryStore<T> {
     return {
       identity: this.#identity,
       mark,
-      noteLed: (ledAtMs) => {
-        this.#identity &&= { ...this.#identity, ledAtMs }
-      },
-      noteHold: (held) => {
-        this.#identity &&= { ...this.#identity, held }
-      },
       noteWatch: (record) => {
         this.#watched = record
       },

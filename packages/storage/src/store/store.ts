@@ -24,7 +24,6 @@ import {
   type DirectoryMark,
   type EnsembleId,
   type FormationOptions,
-  type HoldRecord,
   type PageCodec,
   type PageEnd,
   type PeerId,
@@ -43,8 +42,6 @@ import {
 } from '../directory/directory.ts'
 import { deleteHeadWatch, readHeadWatch, writeHeadWatch } from '../directory/head-watch.ts'
 import { HintWriter } from '../directory/hints.ts'
-import { readHeldFor, writeHeldFor } from '../directory/held-for.ts'
-import { readLedAt, writeLedAt } from '../directory/led-at.ts'
 import type { ProcessDescription } from '../directory/former-owner.ts'
 import { hasStore } from '../directory/store-switch.ts'
 import { pooledFiles, type Files } from '../files/files.ts'
@@ -93,7 +90,7 @@ export interface StoreOptions<T> {
 /** The persistent discovery metadata of a data directory. */
 export type StoredIdentity = Pick<
   FormationOptions,
-  'directoryId' | 'listedId' | 'hasSetAside' | 'ledAtMs' | 'held' | DirectoryMark
+  'directoryId' | 'listedId' | 'hasSetAside' | DirectoryMark
 >
 
 export interface Store<T> {
@@ -101,10 +98,6 @@ export interface Store<T> {
   readonly identity: StoredIdentity | null
   /** Durably sets a flag in the directory's metadata. */
   mark(mark: DirectoryMark): Promise<void>
-  /** Stores, in the background, when the peer last had a leader. A failure leaves an earlier time, which is safe. */
-  noteLed(wallMs: number): void
-  /** Stores, in the background, the progress of a hold. */
-  noteHold(record: HoldRecord): void
   /** Stores, in the background, what the peer has observed of its archive's head. */
   noteWatch(record: WatchRecord): void
   /** Resolves once not even a power failure can bring those records back. */
@@ -237,16 +230,9 @@ async function openParts<T>(
     // Clean up only after the snapshot is verified, so that a corrupt store is quarantined with all its files.
     await removeOtherSnapshots(snapshotPath, name)
     log.follow(snapshot)
-    // Automatic recovery needs more facts: whether the store that an earlier recovery replaced still exists, when this
-    // peer last had a leader, and how long it has waited for a new ensemble.
+    // Automatic recovery must know whether the store that an earlier recovery replaced still exists.
     const hasSetAside = await hasStore(directory.path, directory.identity.setAside)
-    const ledAtMs = await readLedAt(directory)
-    const held = await readHeldFor(directory)
-    const recoveryFacts = {
-      ...(hasSetAside && { hasSetAside }),
-      ...(ledAtMs !== undefined && { ledAtMs }),
-      ...(held !== undefined && { held }),
-    }
+    const recoveryFacts = hasSetAside ? { hasSetAside } : {}
     return new OpenStore(directory, { log, snapshot, recovered }, recoveryFacts)
   } catch (error) {
     // Close all files, since the caller may quarantine the store.
@@ -348,8 +334,6 @@ class OpenStore<T> implements DiskStore<T> {
   readonly #directory: Directory
   /** The part of the identity that is not in `conclave.json`. */
   readonly #recoveryFacts: Partial<StoredIdentity>
-  #writingLedAt: Promise<void> | null = null
-  readonly #holds = new HintWriter<HoldRecord>((record) => writeHeldFor(this.#directory, record))
   readonly #watches = new HintWriter<WatchRecord>((record) =>
     writeHeadWatch(this.#directory, record),
   )
@@ -394,17 +378,6 @@ class OpenStore<T> implements DiskStore<T> {
     return this.#directory.change(mark === 'mayBind' ? { formatVersion } : { [mark]: true })
   }
 
-  noteLed(wallMs: number): void {
-    if (this.#closed !== null) return
-    this.#writingLedAt ??= writeLedAt(this.#directory, wallMs).finally(
-      () => (this.#writingLedAt = null),
-    )
-  }
-
-  noteHold(record: HoldRecord): void {
-    if (this.#closed === null) this.#holds.note(record)
-  }
-
   noteWatch(record: WatchRecord): void {
     if (this.#closed === null) this.#watches.note(record)
   }
@@ -446,7 +419,7 @@ class OpenStore<T> implements DiskStore<T> {
     try {
       // The log first: its last write may switch the snapshot.
       await this.log.close()
-      await Promise.all([this.#writingLedAt, this.#holds.written, this.#watches.written])
+      await this.#watches.written
       await this.snapshot.close()
       return await work()
     } finally {

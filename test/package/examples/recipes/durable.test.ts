@@ -1,4 +1,4 @@
-/** The examples of docs/recipes/durable.md. */
+/** The examples of "Durable work" in docs/deployments/volumes.md. */
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'

@@ -174,7 +174,7 @@ export class Auditor {
   get #commitsWait(): boolean {
     return this.#service.running.every(({ replica }) => {
       const { archive, discovery } = replica.inside.options
-      return archive !== null && discovery?.volumes === false
+      return archive !== null && discovery?.source.type === 'registry'
     })
   }
 

@@ -28,11 +28,8 @@ async function restartCorrupt(service: Service, pod: Pod): Promise<void> {
   await service.start(pod)
 }
 
-test.each([
-  ['DNS', backedUp],
-  ['a registry', async () => (await deployed(3)).service],
-])('B2: the old voters restore the chain, with %s', async (_, deploy) => {
-  const service = await deploy()
+test('B2: the old voters restore the chain', async () => {
+  const { service } = await deployed(3)
   const old = await replace(service)
   const epoch = epochIn(service)
   const [corrupt, ...lost] = three(service)

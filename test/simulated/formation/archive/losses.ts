@@ -1,5 +1,5 @@
 /**
- * Random runs of a service with the option `backup`: the disasters of `../recovery`, the loss of all replicas, and faults
+ * Random runs of a service with a registry: the disasters of `../recovery`, the loss of all replicas, and faults
  * of the bucket. In the end, one ensemble must serve, with every acknowledged write.
  */
 import { Run } from '../recovery/disasters.ts'
@@ -108,32 +108,25 @@ async function corruptAll(service: Service, run: Run): Promise<void> {
 }
 
 /**
- * All pods crash, and stay listed with their directories, while a rollout adds new ones. One may be on a dead machine. Some
+ * All pods crash, and keep their directories, while a rollout adds new ones. One may be on a dead machine. Some
  * start again before a restore, during it, or after it.
  */
 async function crashAtStart(service: Service, run: Run): Promise<void> {
-  const { world, bucket, dns, reopenings } = service
+  const { world, bucket, reopenings } = service
   await world.advance(world.random.integer(0, 10_000))
   const old = world.shuffled(service.running)
   for (const pod of old) service.crash(pod)
   const dead = old.slice(0, world.pick([0, 0, 0, 1]))
   for (const { replica } of dead) world.vanish(replica)
   const added = await service.addMany(world.pick([1, 1, 2, 3]))
-  const { claimant, isClosed = false } = bucket!.head ?? {}
-  const isClaimed = (): boolean => ![0, claimant].includes(bucket!.head?.claimant)
+  const { claimant } = bucket.head ?? {}
+  const isClaimed = (): boolean => ![0, claimant].includes(bucket.head?.claimant)
   const isRestored = (): boolean =>
     reopenings.some(({ type, pod }) => type === 'restore' && added.includes(pod))
   await world.reaches(world.pick([isClaimed, isRestored]), world.pick([30_000, 50_000, 50_000]))
   await world.advance(world.pick([0, 0, 300, 5_000]))
   if (isRestored()) {
     world.covered.push('a restore beside crashing pods')
-    // A closed head needs no answer (B9).
-    if (
-      !isClosed &&
-      dns.maxRecords === Infinity &&
-      dead.some((pod) => service.listed.includes(pod))
-    )
-      throw new Error('B7: a restore beside a silent address')
   }
   for (const pod of dead) service.lose(pod)
   for (const pod of old.filter((one) => service.stopped.includes(one))) {
@@ -143,21 +136,19 @@ async function crashAtStart(service: Service, run: Run): Promise<void> {
   await run.replace()
 }
 
-/** The pods lose DNS, and perhaps the bucket, while they run on. The platform starts others, which do not find them. */
+/** The pods are cut off, perhaps from the bucket too, while they run on. The platform starts others. */
 async function splitFromBucket(service: Service, run: Run): Promise<void> {
   const { world, running, bucket } = service
   const outage = world.pick([undefined, ...outages])
-  bucket!.outageOf = (pod) => (running.includes(pod) ? outage : undefined)
-  service.dns.apart = running
+  bucket.outageOf = (pod) => (running.includes(pod) ? outage : undefined)
   const added = await service.addMany(3)
   world.cutOff(
     running.map(({ replica }) => replica),
     added.map(({ replica }) => replica),
   )
   await world.advance(world.pick([20_000, 45_000]))
-  bucket!.outageOf = () => undefined
+  bucket.outageOf = () => undefined
   await world.advance(world.pick([0, 20_000]))
-  service.dns.apart = []
   world.heal()
   await run.replace()
 }

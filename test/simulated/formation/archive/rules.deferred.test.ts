@@ -1,4 +1,4 @@
-/** One scenario for each rule of the option `backup`. The auditor checks B1 to B6 in all of them. */
+/** One scenario for each rule of the archive, as the registry or as the backup beside volumes. The auditor checks B1 to B6 in all of them. */
 import { rewoundHead } from '@conclave/core/internal'
 import { Archive } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
@@ -63,11 +63,7 @@ describe('the loss of all replicas', () => {
     const epoch = epochIn(service)
     loseAll(service)
     await service.addMany(3)
-    await world.advance(20_000)
-    expect(world.statuses.some(({ waitsFor }) => waitsFor?.includes('another ensemble uses'))).toBe(
-      true,
-    )
-    await service.timeToWrite(25_000)
+    expect(await service.timeToWrite(45_000)).toBeGreaterThan(10_000)
     await world.settle()
 
     expect(allHave(service, '/early')).toBe(true)
@@ -216,7 +212,7 @@ describe('a survivor that an operator has recovered', () => {
   }
 
   // With volumes, a write does not wait for the storage, so only the pause keeps it back.
-  test.each([false, true])(
+  test.each([undefined, true] as const)(
     'B4: gives out no token before the head has its epoch, with volumes=%s',
     async (volumes) => {
       const service = await recovered({ maxDelayMs: 1_000 }, { volumes })
@@ -237,7 +233,7 @@ describe('a survivor that an operator has recovered', () => {
   })
 })
 
-describe('B7: pods that crash at every start, and stay listed,', () => {
+describe('B7: pods that crash at every start', () => {
   function crashAll(service: Service): [Pod, Pod, Pod] {
     const pods = three(service)
     for (const pod of pods) service.crash(pod)
@@ -249,9 +245,7 @@ describe('B7: pods that crash at every start, and stay listed,', () => {
     const { world } = service
     const old = crashAll(service)
     const { replica } = await service.add()
-    await world.advance(25_000)
-    allWaitFor(service, 'is restored from the shared storage in')
-    await service.timeToWrite(15_000)
+    await service.timeToWrite(40_000)
     expect(await world.isInService(replica)).toBe(true)
     for (const pod of old) await service.start(pod)
     await world.settle()
@@ -264,21 +258,17 @@ describe('B7: pods that crash at every start, and stay listed,', () => {
     await create(three(service)[0], '/not-uploaded')
     const old = crashAll(service)
     await service.add()
-    await service.world.advance(25_000)
+    await service.world.advance(5_000)
     for (const pod of old) await service.start(pod)
     await service.world.settle()
 
     expect(allHave(service, '/not-uploaded')).toBe(true)
   })
 
-  test.each<[string, (service: Backed, pod: Pod) => void, Policy?]>([
-    ['while one of their addresses is silent', ({ world }, pod) => world.vanish(pod.replica)],
-    ['if the bucket is empty', ({ bucket }) => bucket.place.objects.clear()],
-    ['that have volumes', () => undefined, { volumes: true }],
-  ])('block new replicas %s', async (_, change, policy) => {
-    const service = await backedUp()
-    change(service, crashAll(service)[2])
-    await service.addMany(3, policy)
+  test('block new replicas that have volumes', async () => {
+    const service = await backedUp({ volumes: true })
+    crashAll(service)
+    await service.addMany(3)
     await service.world.advance(50_000)
 
     expect(service.world.statuses.map(({ ensembleId }) => ensembleId)).toEqual([0, 0, 0])
@@ -292,7 +282,7 @@ describe('B7: pods that crash at every start, and stay listed,', () => {
     for (const pod of crashing.slice(1)) service.crash(pod)
     await world.advance(50_000)
 
-    expect(crashing[0]!.replica.peer.status().waitsFor).toContain('another ensemble uses')
+    expect(crashing[0]!.replica.peer.status().waitsFor).toContain('cannot reach the other replicas')
     expect(hidden.every(({ replica }) => replica.isReady)).toBe(true)
   })
 })
@@ -311,8 +301,7 @@ describe('B8: corrupt stores', () => {
     for (const pod of service.running.slice(count)) service.lose(pod)
     await corrupt(service, service.running)
     await service.addMany(3 - count)
-    await service.world.advance(20_000)
-    allWaitFor(service, 'is restored from the shared storage in')
+    await service.timeToWrite(60_000)
     await service.world.settle()
 
     expect(allHave(service, service.auditor.saved[0]!.path)).toBe(true)
@@ -501,27 +490,10 @@ describe('a running ensemble', () => {
     expect(await archive.isComplete(bucket.head!.chain!)).toBe(true)
   })
 
-  test('that has lost the option after a full stop serves a follower that has it again', async () => {
-    const service = await backedUp()
-    const { world } = service
-    // Without the option, nothing keeps B1.
-    world.oracle.onWritten = () => undefined
-    for (const pod of await stopAll(service)) {
-      Object.assign(pod.replica.inside.options, { archive: null })
-      await service.start(pod)
-    }
-    await world.settle()
-    const { replica } = await service.add()
-
-    await expect(
-      world.reaches(() => world.oracle.longestWriteMs.has(replica), 10_000),
-    ).resolves.toBe(true)
-  })
-
-  test('gets the option in a rollout, names the voters that lack it, and then survives a full stop', async () => {
+  test('gets the option in a rollout, names the voters that lack it, and then survives the loss of all volumes', async () => {
     const world = newWorld()
     world.writeMs = 2_000
-    const service = new Service(world, {}, new Bucket(world))
+    const service = new Service(world, { volumes: true }, new Bucket(world))
     const old = await service.addMany(3, { backup: undefined })
     await world.settle()
     await create(old[0]!, '/old')
@@ -541,8 +513,10 @@ describe('a running ensemble', () => {
       () => world.leader?.peer.status().backup?.votersWithout.length === 1,
     )
     await replace(last!)
+    await world.advance(11_000)
     for (const pod of await stopAll(service)) service.lose(pod)
     await service.addMany(3)
+    await service.timeToWrite(60_000)
     await world.settle()
 
     expect(allHave(service, '/old')).toBe(true)

@@ -1,4 +1,4 @@
-/** The steps and questions that the scenarios of the option `backup` have in common. */
+/** The steps and questions that the scenarios of the archive have in common. */
 import { Service, type Pod } from '../recovery/service.ts'
 import { has } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
@@ -12,7 +12,7 @@ export async function backedUp(policy?: Policy): Promise<Backed> {
   const world = newWorld()
   world.writeMs = 2_000
   const bucket = new Bucket(world)
-  const service = new Service(world, policy, bucket)
+  const service = new Service(world, policy ?? {}, bucket)
   const auditor = new Auditor(service, bucket)
   await service.addMany(3)
   await world.settle()

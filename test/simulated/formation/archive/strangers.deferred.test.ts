@@ -32,7 +32,7 @@ async function changeHead({ bucket }: Backed, change: (head: Head) => Head): Pro
 describe('B10: a replica beside a service with a backup', () => {
   async function afterOverlap(owners?: string[], own?: string[]): Promise<[Backed, Pod]> {
     const service = await backedUp({ secret: owners })
-    const stranger = isolate(service, await service.add({ secret: own, bootstrap: 1 }))
+    const stranger = isolate(service, await service.add({ secret: own }))
     await service.world.advance(1_000)
     await stopService(service)
     return [service, stranger]
@@ -74,7 +74,7 @@ describe('B10: a replica beside a service with a backup', () => {
 test('B10: a new secret after a full stop waits, and names the step that adopts the data', async () => {
   const service = await backedUp({ secret: [old] })
   await stopService(service)
-  const pod = await service.add({ secret: [next], bootstrap: 1 })
+  const pod = await service.add({ secret: [next] })
   await service.world.advance(40_000)
 
   expect(waitOf(pod)).toMatch(
@@ -109,7 +109,7 @@ describe('B11: data that an operator has put in place', () => {
     await service.start(drill)
     await world.advance(40_000)
     expect(waitOf(drill)).toContain('`conclave backups restore`')
-    const pod = await service.add({ bootstrap: 1 })
+    const pod = await service.add()
     await service.timeToWrite(15_000)
 
     expect(has(pod, '/newer')).toBe(true)

@@ -1,9 +1,6 @@
-/**
- * Checks B9: while the bucket answers, whatever heals without a bucket heals with one. A service goes through a plan of
- * what platforms do. If it does not write again, the same plan must also stop a service without a bucket.
- */
+/** Checks B9: while the bucket answers, a service outlasts the replacement of all its replicas, however platforms do that. */
 import { Service } from '../recovery/service.ts'
-import { World } from '../world.ts'
+import type { World } from '../world.ts'
 import { Auditor } from './auditor.ts'
 import { Bucket } from './bucket.ts'
 
@@ -15,19 +12,16 @@ export interface Upheaval {
   /** From the signal until the replacements start, and between two of them. */
   readonly gapMs: number
   readonly replacedBy: number
-  /** DNS lists the pod of a dead machine, which is no member. */
+  /** The pod of a dead machine has left its entry. */
   readonly hasDeadAddress?: boolean
-  readonly staleMs?: number
   /** A liveness probe restarts each replacement after this time, until it has data. */
   readonly upMs?: number | undefined
 }
 
-export type Upheaved = 'restored' | 'stuck as without a bucket'
-
 /** Two holds, of which restarts waste a part. */
 const healsWithinMs = 100_000
 
-export async function upheavals(world: World): Promise<Upheaved> {
+export async function upheavals(world: World): Promise<'restored'> {
   const scaledTo = world.pick([1, 2, 3])
   const plan: Upheaval = {
     scaledTo,
@@ -35,22 +29,19 @@ export async function upheavals(world: World): Promise<Upheaved> {
     gapMs: world.pick([0, 100, 700, 3_000]),
     replacedBy: world.pick([scaledTo, scaledTo, 1, 3]),
     hasDeadAddress: world.pick([true, false, false]),
-    staleMs: world.pick([0, 2_000, 12_000]),
     upMs: world.pick([undefined, world.random.integer(10_000, 28_000)]),
   }
   world.note(JSON.stringify(plan))
-  if (await heals(world, plan, new Bucket(world))) return 'restored'
-  const twin = new World(world.random.integer(1, 2 ** 30))
-  if (await heals(twin, plan).finally(() => twin.end()))
-    throw new Error(`B9: only a service without a bucket survives ${JSON.stringify(plan)}`)
-  return 'stuck as without a bucket'
+  if (await heals(world, plan)) return 'restored'
+  throw new Error(`B9: the service does not survive ${JSON.stringify(plan)}`)
 }
 
 /** Returns true if the replacements serve in the end. Throws if they lack a write that the bucket had. */
-export async function heals(world: World, plan: Upheaval, bucket?: Bucket): Promise<boolean> {
+export async function heals(world: World, plan: Upheaval): Promise<boolean> {
   world.writeMs = 2_000
+  const bucket = new Bucket(world)
   const service = new Service(world, {}, bucket)
-  const auditor = bucket && new Auditor(service, bucket)
+  const auditor = new Auditor(service, bucket)
   await prepare(service, plan)
   const old = service.running
   for (const pod of old) {
@@ -72,7 +63,7 @@ export async function heals(world: World, plan: Upheaval, bucket?: Bucket): Prom
     world.oracle.writeCount > count && world.running.length === plan.replacedBy && world.isSettled()
   if (!(await world.reaches(isServing, healsWithinMs))) return false
   await world.settle()
-  for (const pod of service.running) auditor?.check(pod)
+  for (const pod of service.running) auditor.check(pod)
   return true
 }
 
@@ -86,5 +77,4 @@ async function prepare(service: Service, plan: Upheaval): Promise<void> {
   }
   if (plan.hasDeadAddress === true) world.vanish((await service.add()).replica)
   await world.advance(12_000)
-  service.dns.staleMs = plan.staleMs ?? 0
 }

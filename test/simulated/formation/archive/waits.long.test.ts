@@ -2,9 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { factsOf } from '../recovery/referee.ts'
-import { allWaitFor, reopeningsIn } from '../recovery/steps.ts'
+import { allWaitFor } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
-import { Bucket } from './bucket.ts'
 import { backedUp, loseAll, stopAll, type Backed } from './steps.ts'
 import { heals, type Upheaval } from './upheavals.ts'
 
@@ -12,7 +11,7 @@ describe('the service continues', () => {
   function survives(plan: Partial<Upheaval>): Promise<boolean> {
     const world = newWorld()
     const usual = { scaledTo: 3, ending: 'close', gapMs: 3_000, replacedBy: 3 } as const
-    return heals(world, { ...usual, ...plan }, new Bucket(world))
+    return heals(world, { ...usual, ...plan })
   }
 
   test('with one replica after an orderly stop', async () => {
@@ -32,7 +31,7 @@ describe('the service continues', () => {
   })
 
   test('beside a dead address, although its replicas restart too often to agree', async () => {
-    const plan = { scaledTo: 1, hasDeadAddress: true, staleMs: 2_000, upMs: 10_282 }
+    const plan = { scaledTo: 1, hasDeadAddress: true, upMs: 10_282 }
     expect(await survives(plan)).toBe(true)
   })
 })
@@ -83,60 +82,12 @@ describe('one empty replica', () => {
     return service
   }
 
-  test('ignores a number of replicas that an older version has left in the head', async () => {
-    const service = await backedUp()
-    const { world, bucket } = service
-    loseAll(service)
-    const profile = { epoch: bucket.head!.epoch - 1, replicaCount: 1, fingerprints: [] }
-    await bucket.place.put(headKey, encodeHead({ ...bucket.head!, profile }))
-    await service.add()
-    await world.advance(40_000)
-
-    allWaitFor(service, 'finds 1 of 3')
-  })
-
-  test('waits for the others without volumes=false', async () => {
+  test('with a volume waits for the others', async () => {
     const service = await stopped()
-    await service.add({ volumes: undefined })
+    await service.add({ volumes: true })
     await service.world.advance(20_000)
 
     allWaitFor(service, 'finds 1 of 3')
-  })
-
-  test.each([{}, { bootstrap: 1 }])(
-    'joins a service that has run without the option, even if that answers late: %j',
-    async (policy) => {
-      const service = await backedUp()
-      const { world } = service
-      world.oracle.onWritten = () => undefined
-      for (const pod of await stopAll(service)) {
-        Object.assign(pod.replica.inside.options, { archive: null })
-        await service.start(pod)
-      }
-      await world.settle()
-      world.cutOff([(await service.add(policy)).replica])
-      await world.advance(9_500)
-      world.heal()
-      await world.settle()
-
-      expect(reopeningsIn(service)).toEqual([])
-    },
-  )
-
-  test('gives the others 30 s before it restores a closed head, and says so', async () => {
-    const service = await stopped()
-    await service.add({ bootstrap: 3 })
-    await service.world.advance(28_000)
-    allWaitFor(service, 'restores from the shared storage without the others')
-
-    expect(await service.timeToWrite(60_000)).toBeLessThan(15_000)
-  })
-
-  test('restores sooner if bootstrap asks for no others', async () => {
-    const service = await stopped()
-    await service.add({ bootstrap: 1 })
-
-    expect(await service.timeToWrite(60_000)).toBeLessThan(15_000)
   })
 
   test('continues its restore when others start', async () => {
@@ -168,7 +119,7 @@ describe('one empty replica', () => {
     const service = await backedUp()
     const { world, bucket } = service
     loseAll(service)
-    const pod = await service.add({ bootstrap: 1 })
+    const pod = await service.add()
     await world.advance(12_000)
     if (event === 'an outage') bucket.outageOf = () => 'refuses'
     await world.advance(event === 'an outage' ? 14_000 : 3_000)

@@ -1,52 +1,12 @@
-/**
- * Random runs of a service with `volumes=false`. Whatever has happened, it must write again within `healedWithinMs` once
- * three replicas run and every listed address answers. Then all replicas must be one ensemble.
- */
+/** What platforms, disks and operators do to a service that recovers by itself. `../archive/losses.ts` runs them. */
 import type { World } from '../world.ts'
 import { factsOf, hasIntactData } from './referee.ts'
-import { Service, type Pod } from './service.ts'
-
-/** The 30 s of agreement, after a probe has timed out and files were taken back, and before an election. */
-export const healedWithinMs = 45_000
+import type { Pod, Service } from './service.ts'
 
 /** Each partition adds pods, and the leaders of a run have only this many numbers to give out. */
 const maxPods = 20
 const dayMs = 86_400_000
 const clockErrorsMs = [-20_000 * dayMs, -200 * dayMs, 3_000 * dayMs, 30_000 * dayMs]
-
-export type Healed = 'healed' | 'unrelated ensembles'
-
-export async function disasters(world: World): Promise<Healed> {
-  const run = new Run(world)
-  await run.deploy()
-  for (let count = world.random.integer(1, 4); count > 0; count -= 1) {
-    await run.disaster()
-    if (count === 1 && world.pick([true, true, false])) break
-    // Often until the moment in which the replicas act.
-    await world.advance(
-      world.pick([0, 3_000, 15_000, world.random.integer(29_000, 36_000), 42_000]),
-    )
-  }
-  return run.end()
-}
-
-/** A short run, in which probes, stops or an operator interrupt a recovery. */
-export async function interruptions(world: World): Promise<Healed> {
-  world.writeMs = 1_500
-  const run = new Run(world)
-  await run.deploy()
-  await run.interruption()
-  return run.end()
-}
-
-/** A short run with bad disks, or with replicas that stop and return. */
-export async function setbacks(world: World): Promise<Healed> {
-  world.writeMs = 1_500
-  const run = new Run(world)
-  await run.deploy()
-  await run.setback()
-  return run.end()
-}
 
 export class Run {
   readonly #world: World
@@ -54,23 +14,17 @@ export class Run {
   readonly #size: number
   #isCalm = false
 
-  constructor(world: World, service = new Service(world)) {
+  constructor(world: World, service: Service) {
     this.#world = world
     this.#service = service
     this.#size = world.pick([3, 3, 3, 4, 5])
-    service.dns.staleMs = world.pick([0, 0, 2_000, 12_000])
     world.delays.maxLagMs = world.pick([0, 0, 100])
-    // Unrelated ensembles behave as with volumes, which other runs check.
-    service.referee.onBootstrap = () => {
-      for (const pod of service.stopped) service.lose(pod)
-    }
     service.onReopening = (pod, { type }) => this.#survivesReopening(pod, type === 'set-aside')
   }
 
   async deploy(): Promise<void> {
     await this.replace()
     await this.#world.settle()
-    this.#service.dns.maxRecords = this.#world.pick([Infinity, Infinity, Infinity, 3])
   }
 
   async disaster(): Promise<void> {
@@ -85,15 +39,16 @@ export class Run {
       () => this.#partition(true),
       () => this.#pause(),
       () => this.#crashLoop(),
-      () => this.#failDns(),
       () => this.#drain(),
-      () => this.interruption(),
-      () => this.interruption(),
+      () => this.#interruption(),
+      () => this.#interruption(),
+      () => this.#setback(),
+      () => this.#setback(),
     ]
     await this.#world.pick(disasters)()
   }
 
-  async interruption(): Promise<void> {
+  async #interruption(): Promise<void> {
     const interruptions = [
       () => this.#loseMachines().then(() => this.#probeLiveness()),
       () => this.#crashAndUnlist().then(() => this.#probeLiveness()),
@@ -105,7 +60,7 @@ export class Run {
     await this.#world.pick(interruptions)()
   }
 
-  async setback(): Promise<void> {
+  async #setback(): Promise<void> {
     const setbacks = [
       () => this.#stallDisks(),
       () => this.#stallDisks(),
@@ -119,8 +74,8 @@ export class Run {
     await this.#world.pick(setbacks)()
   }
 
-  /** Ends all faults, and waits until DNS lists only pods that run. */
-  async calmDown(isBackedUp: (pod: Pod) => boolean = () => false): Promise<void> {
+  /** Ends all faults. */
+  async calmDown(isBackedUp: (pod: Pod) => boolean): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     this.#isCalm = true
     if (world.pick([true, false])) await this.bringBack()
@@ -132,26 +87,6 @@ export class Run {
     }
     for (const pod of [...service.stopped, ...service.running.slice(maxPods)]) service.lose(pod)
     await this.replace()
-    await world.until('DNS is right', () =>
-      service.listed.every(({ replica }) => replica.isRunning),
-    )
-  }
-
-  async end(): Promise<Healed> {
-    const [world, service] = [this.#world, this.#service]
-    await this.calmDown()
-    const [fromMs, count] = [world.nowMs, world.oracle.writeCount]
-    const isUnrelated = (): boolean => service.referee.hasStrangers
-    await world.until(
-      'a write',
-      () => world.oracle.writeCount > count || isUnrelated(),
-      healedWithinMs,
-    )
-    world.healedMs = world.nowMs - fromMs
-    await world.until('one ensemble', () => world.isSettled() || isUnrelated(), 2 * healedWithinMs)
-    if (isUnrelated() && !service.referee.isDiscoveryWhole) return 'unrelated ensembles'
-    await world.settle()
-    return 'healed'
   }
 
   /** Returns some of the running pods, mostly enough to end the quorum. */
@@ -177,7 +112,7 @@ export class Run {
     }
   }
 
-  /** Pods end with their disks, one after the other, so that the logs differ. A dead node answers nothing, and stays listed. */
+  /** Pods end with their disks, one after the other, so that the logs differ. A dead node answers nothing. */
   async #loseMachines(): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     const [victims, areNodesDead] = [this.#victims(), world.pick([false, false, true])]
@@ -185,16 +120,9 @@ export class Run {
       if (pod.replica.isStarting) continue
       if (areNodesDead) world.vanish(pod.replica)
       service.lose(pod)
-      if (areNodesDead) pod.unlistedMs += world.pick([0, 20_000, 40_000])
       await world.advance(world.pick([0, 0, 500]))
     }
     await this.replace()
-    await this.#untilUnlisted(victims)
-  }
-
-  async #untilUnlisted(pods: readonly Pod[]): Promise<void> {
-    const times = pods.map(({ unlistedMs }) => unlistedMs).filter(Number.isFinite)
-    await this.#world.advance(Math.max(0, Math.max(...times) - this.#world.nowMs))
   }
 
   /** The platform gives pods up whose disks still exist. */
@@ -219,8 +147,7 @@ export class Run {
   async #returnLate(): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     const count = service.reopenings.length
-    const withinMs =
-      service.dns.staleMs + world.pick([world.random.integer(33_000, 35_000), 40_000])
+    const withinMs = world.pick([world.random.integer(12_000, 35_000), 40_000])
     await world.reaches(() => service.reopenings.length > count, withinMs)
     await world.advance(world.pick([0, 300, 3_000]))
     await (world.pick([true, true, false]) ? this.bringBack() : this.#partition(false))
@@ -232,14 +159,13 @@ export class Run {
     }
   }
 
-  /** With `unlists`, each side finds only itself, and gets as many pods as the service should have. */
-  async #partition(unlists: boolean): Promise<void> {
+  /** With `replaces`, the platform starts new pods for those that are cut off. */
+  async #partition(replaces: boolean): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     const some = this.#victims()
     const others = service.running.filter((pod) => !some.includes(pod))
     if (others.length === 0) return
-    if (unlists) {
-      service.dns.apart = some
+    if (replaces) {
       world.cutOff(some.map(({ replica }) => replica))
       for (let count = some.length; count > 0; count -= 1) {
         const { replica } = await service.add()
@@ -250,12 +176,9 @@ export class Run {
       }
     } else {
       world.cutOff(some.map(({ replica }) => replica))
-      service.referee.sides = [some, others]
       if (world.pick([true, false])) await this.#bringBackBehind(some)
     }
-    await world.advance(world.pick([unlists ? 55_000 : 5_000, 33_000, 45_000]))
-    service.referee.sides = []
-    service.dns.apart = []
+    await world.advance(world.pick([replaces ? 55_000 : 5_000, 33_000, 45_000]))
     world.heal()
   }
 
@@ -287,14 +210,7 @@ export class Run {
     }
   }
 
-  async #failDns(): Promise<void> {
-    this.#service.dns.isFailing = true
-    if (this.#world.pick([true, false])) await this.#loseMachines()
-    await this.#world.advance(this.#world.pick([3_000, 35_000]))
-    this.#service.dns.isFailing = false
-  }
-
-  /** Pods close, and their successors are listed only later. */
+  /** Pods close, and their successors start only later. */
   async #drain(): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     const victims = this.#victims()
@@ -332,7 +248,7 @@ export class Run {
     await this.replace()
   }
 
-  /** Dead nodes stay listed. An operator deletes the stopped pods, and recovers a survivor, which must then serve. */
+  /** Nodes die. An operator deletes the stopped pods, and recovers a survivor, which must then serve. */
   async #recoverByHand(): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     const dead = this.#victims()
@@ -344,17 +260,17 @@ export class Run {
     for (const pod of lines.size === 1 ? service.running : []) {
       if (!(await service.recover(pod))) continue
       const count = world.oracle.writeCount
-      // The survivor may be lost too, while another pod joins it. The dead nodes then block the rest again (F16).
+      // The survivor may be lost too, while another pod joins it.
       const isLost = (): boolean => !world.replicas.includes(pod.replica)
-      // With a bucket, it first tests that, and writes the head. Each lost request costs a timeout of 5 s.
+      // It first tests the bucket, and writes the head. Each lost request costs a timeout of 5 s.
       const { bucket } = service
       const isDone = (): boolean => world.oracle.writeCount > count || isLost()
       // No write is committed during an outage of the bucket.
-      const isReached = (): boolean => service.running.every((one) => !bucket?.outageOf(one))
+      const isReached = (): boolean => service.running.every((one) => !bucket.outageOf(one))
       await world.reaches(() => isDone() || isReached(), 50_000)
-      const faultCount = bucket?.faultCount ?? 0
-      await world.reaches(isDone, bucket ? 15_000 + 20 * bucket.maxDelayMs : 10_000)
-      const lostCount = (): number => (bucket?.lossRate ? bucket.faultCount - faultCount : 0)
+      const faultCount = bucket.faultCount
+      await world.reaches(isDone, 15_000 + 20 * bucket.maxDelayMs)
+      const lostCount = (): number => (bucket.lossRate ? bucket.faultCount - faultCount : 0)
       for (let waitCount = 0; waitCount < Math.min(lostCount(), 10); waitCount += 1)
         await world.reaches(isDone, 5_000)
       await world.until('a write', isDone, 0)
@@ -423,8 +339,7 @@ export class Run {
     }
     const early = world.shuffled(pods.slice(0, -1)).slice(0, world.random.integer(1, 2))
     for (const pod of early) await service.start(pod)
-    await world.advance(service.dns.staleMs + 35_000)
-    if (service.reopenings.length > 0) throw new Error('F14: replicas that had left recover alone')
+    await world.advance(35_000)
     await this.bringBack()
   }
 

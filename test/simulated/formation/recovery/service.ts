@@ -1,6 +1,6 @@
 /**
- * A service with `volumes=false`: its pods, their directories and clocks, and its DNS. It is the host of each peer, and so
- * reopens it when the core asks. `referee.ts` judges each of these decisions.
+ * A service with a bucket: its pods, and their directories and clocks. The bucket is its registry, or with `volumes` its
+ * backup beside DNS. It is the host of each peer, and so reopens it when the core asks. `referee.ts` judges that.
  */
 import {
   defaultCloseMs,
@@ -25,15 +25,11 @@ export interface Pod {
   replica: Replica
   /** What its clock shows more than it should. */
   clockErrorMs: number
-  /** When the platform has given it up. DNS lists it until `staleMs` later. */
+  /** When the platform has given it up. DNS lists it until then. */
   unlistedMs: number
 }
 
 export interface Dns {
-  staleMs: number
-  /** The most records in one answer, which are then a random sample. */
-  maxRecords: number
-  isFailing: boolean
   /** These find only each other, and the others do not find them. */
   apart: readonly Pod[]
 }
@@ -41,11 +37,10 @@ export interface Dns {
 export class Service {
   readonly world: World
   readonly referee: Referee
-  /** With the option `backup`. */
-  readonly bucket: Bucket | undefined
+  readonly bucket: Bucket
   /** All pods so far. */
   readonly pods: Pod[] = []
-  readonly dns: Dns = { staleMs: 0, maxRecords: Infinity, isFailing: false, apart: [] }
+  readonly dns: Dns = { apart: [] }
   /** What the peers have asked of their hosts. */
   readonly reopenings: (Reopening & { readonly pod: Pod; readonly atMs: number })[] = []
   /** Is called when a peer has stopped for its new store. Returns false if its process ends there. */
@@ -64,27 +59,22 @@ export class Service {
   readonly #sleptMs = new Map<Pod, () => number>()
   #portCount = 0
 
-  constructor(world: World, policy: Policy = {}, bucket?: Bucket) {
+  constructor(world: World, policy: Policy, bucket: Bucket) {
     this.world = world
     this.bucket = bucket
-    this.#policy = { volumes: false, backup: bucket && memoryBackup, ...policy }
+    this.#policy = policy
     this.referee = new Referee(this)
     world.oracle.also = () => this.referee.look()
     world.dns = (asker) => {
-      const { isFailing, maxRecords, apart } = this.dns
-      if (isFailing) throw new Error('SERVFAIL')
+      const { apart } = this.dns
       const isApart = apart.some(({ replica }) => replica === asker)
       const found = this.listed.filter((pod) => apart.includes(pod) === isApart)
-      return world.shuffled(found.map(({ port }) => port)).slice(0, maxRecords)
+      return world.shuffled(found.map(({ port }) => port))
     }
   }
 
-  get hasRegistry(): boolean {
-    return this.#policy.discover === memoryBackup
-  }
-
   get listed(): readonly Pod[] {
-    return this.pods.filter(({ unlistedMs }) => this.world.nowMs < unlistedMs + this.dns.staleMs)
+    return this.pods.filter(({ unlistedMs }) => this.world.nowMs < unlistedMs)
   }
 
   get running(): readonly Pod[] {
@@ -103,7 +93,9 @@ export class Service {
     const { world } = this
     const disk = new MemoryDisk((sync) => void world.sleep(0.5).then(sync, () => undefined))
     const pod = { port, disk, clockErrorMs, unlistedMs: Infinity } as Pod
-    pod.replica = await world.add({ ...this.#policy, ...policy }, pod.port, (given) =>
+    const own = { ...this.#policy, ...policy }
+    const place = own.volumes ? { backup: memoryBackup } : { discover: memoryBackup }
+    pod.replica = await world.add({ ...place, ...own }, pod.port, (given) =>
       this.adapt(pod, this.#hostOf(pod, given)),
     )
     this.pods.push(pod)
@@ -235,7 +227,7 @@ export class Service {
         addresses: this.portsOf(pod).map((port) => ({ host: memoryHost, port })),
         hostname: `pod-${pod.port}`,
       }),
-      archive: this.bucket && {
+      archive: {
         archive: archiveIn(this.bucket.connect(pod), given),
         origin: this.bucket.originOf(pod),
         route: this.bucket.routeOf(pod),

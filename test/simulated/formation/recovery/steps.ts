@@ -1,14 +1,17 @@
 /** The steps and questions that the scenarios of automatic recovery have in common. */
 import { expect } from 'vitest'
+import { Bucket } from '../archive/bucket.ts'
 import { viewOf } from '../oracle.ts'
 import { newWorld, waitsIn } from '../steps.ts'
 import type { Policy, World } from '../world.ts'
 import { Service, type Pod } from './service.ts'
 
 export async function deployed(count = 3, policy?: Policy): Promise<Service> {
-  const service = new Service(newWorld(), policy)
+  const world = newWorld()
+  const service = new Service(world, policy ?? {}, new Bucket(world))
   await service.addMany(count)
-  await service.world.settle()
+  await world.settle()
+  await world.advance(3_000)
   return service
 }
 

@@ -130,7 +130,7 @@ export const formationMutants: readonly Mutant[] = [
         to: 'const fullStopMs = 0',
       },
     ],
-    found: failing('test/simulated/formation/votes', 'after a full stop within a second'),
+    found: failing('test/simulated/formation/votes', 'stopped within a second keep their votes'),
   },
   {
     id: 'X246',
@@ -187,18 +187,18 @@ export const formationMutants: readonly Mutant[] = [
   },
   {
     id: 'X410',
-    bug: 'a replica that starts with data votes at once',
+    bug: 'a voter does not resign for a successor',
     expects: ['F16'],
     edits: [
       {
         file: 'packages/core/src/formation/recovery/automatic.ts',
-        from: 'this.#abstention = parts.state.isBound',
-        to: 'this.#abstention = parts.state.id > 0',
+        from: 'if (isBeaten || ',
+        to: 'if (',
       },
     ],
     found: failing(
       'test/simulated/formation/recovery/restarts',
-      'a majority that returns behind a partition',
+      'resigns when a successor answers',
     ),
   },
   {
@@ -216,16 +216,16 @@ export const formationMutants: readonly Mutant[] = [
   },
   {
     id: 'X415',
-    bug: 'a recovery skips no epochs',
+    bug: 'a bootstrap ignores the clock',
     expects: ['F18'],
     edits: [
       {
-        file: 'packages/core/src/formation/recovery/automatic.ts',
-        from: 'state.epochFloor + epochsSkippedByRecovery',
-        to: 'state.epochFloor + 1',
+        file: 'packages/core/src/formation/recovery/epochs.ts',
+        from: 'Math.max(median, ',
+        to: 'Math.max(median * 0, ',
       },
     ],
-    found: failing('test/simulated/formation/recovery/restarts', 'two of three are lost'),
+    found: failing('test/simulated/formation/recovery/restarts', 'a day after a total loss'),
   },
   {
     id: 'X810',
@@ -238,7 +238,7 @@ export const formationMutants: readonly Mutant[] = [
         to: '&& !departure.extend(nowMs)',
       },
     ],
-    found: failing('test/simulated/formation/recovery/interruptions', 'it recovers and hands over'),
+    found: failing('test/simulated/formation/recovery/interruptions', 'it recovers within its deadline'),
   },
   {
     id: 'X695',

@@ -85,16 +85,16 @@ export const sharedStorageMutants: readonly Mutant[] = [
   },
   {
     id: 'X1113',
-    bug: 'a silent address passes for a pod that crashes',
+    bug: 'pods that crash block a restore',
     expects: ['B7'],
     edits: [
       {
-        file: 'packages/core/src/formation/recovery/absences.ts',
-        from: "problem.type === 'probe-failed' && problem.isVacant",
-        to: "problem.type === 'probe-failed'",
+        file: 'packages/core/src/formation/membership/lone-start.ts',
+        from: 'return last === null &&',
+        to: "return (last === null || 'failure' in last.result) &&",
       },
     ],
-    found: failing('test/simulated/formation/archive/rules', 'one of their addresses is silent'),
+    found: failing('test/simulated/formation/archive/rules', 'let one new replica restore'),
   },
   {
     id: 'X1120',
@@ -111,13 +111,13 @@ export const sharedStorageMutants: readonly Mutant[] = [
   },
   {
     id: 'X1124',
-    bug: 'a closed head needs all replicas',
+    bug: 'one replica waits for others',
     expects: ['B9'],
     edits: [
       {
-        file: 'packages/core/src/formation/archive/ownership/applicant.ts',
-        from: 'head.isClosed ? 1 :',
-        to: 'head.isClosed ? Infinity :',
+        file: 'packages/core/src/formation/membership/lone-start.ts',
+        from: 'trying.length === 0 || ',
+        to: '',
       },
     ],
     found: failing(
@@ -288,7 +288,7 @@ export const sharedStorageMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/formation/recovery/hold.ts',
-        from: 'applicant?.unchangedMs ?? 0',
+        from: 'applicant.unchangedMs',
         to: '0',
       },
     ],

@@ -1,5 +1,4 @@
 /** A replica without a volume, which raises a counter all the time, and reports each result. */
-import { readFileSync } from 'node:fs'
 import { join } from 'conclave/recipes'
 import { sleep } from '../../../support/processes/waiting.ts'
 
@@ -9,13 +8,9 @@ export interface Report {
   readonly waitsFor?: string | undefined
 }
 
-const { DIR = '', PORT, DNS = '', BACKUP } = process.env
-const discover = (): string[] => readFileSync(DNS, 'utf8').split(',')
-const network = {
-  listen: { host: '127.0.0.1', port: Number(PORT) },
-  ensemble: { discover, volumes: false },
-}
-const options = { dir: DIR, secret: 'a'.repeat(64), ...(BACKUP && { backup: BACKUP }), ...network }
+const { DIR = '', PORT, ENSEMBLE = '' } = process.env
+const listen = { host: '127.0.0.1', port: Number(PORT) }
+const options = { dir: DIR, secret: 'a'.repeat(64), ensemble: ENSEMBLE, listen }
 const report = (one: Report): unknown => process.send?.(one)
 
 process.on('disconnect', () => process.exit(1))

@@ -1,5 +1,5 @@
 /**
- * `npm run suite -- bucket [--short] [names]`: the option `backup` with three real replicas under writes, and a real
+ * `npm run suite -- bucket [--short] [names]`: shared storage with three real replicas under writes, and a real
  * object store or database: see ../harness/storage/server.ts.
  */
 import assert from 'node:assert/strict'
@@ -44,7 +44,7 @@ const stops: ProgramOf<Extent> = ({ rounds }, say) =>
 const kills: ProgramOf<Extent> = ({ rounds }, say) =>
   Shop.run(async (shop) => {
     const relay = new Relay(shop.server.endpoint)
-    const env = { BACKUP: shop.server.urlOf('shop', Bucket, await relay.listen()) }
+    const env = { ENSEMBLE: shop.server.urlOf('shop', Bucket, await relay.listen()) }
     await shop.start(env)
     await shop.serving()
     const hits = { uploads: 0, restores: 0 }
@@ -100,7 +100,7 @@ const mistakes: ProgramOf<Extent> = (_, say) =>
   Shop.run(async (shop) => {
     const cases: [NodeJS.ProcessEnv, string][] = [
       [shop.server.wrongCredentials, refusal],
-      [{ BACKUP: shop.server.urlOf('shop', 'missing') }, 'missing does not exist'],
+      [{ ENSEMBLE: shop.server.urlOf('shop', 'missing') }, 'missing does not exist'],
     ]
     // Without credentials, Azure's SDK would ask a metadata server.
     const none = { AWS_ACCESS_KEY_ID: undefined, AWS_SECRET_ACCESS_KEY: undefined }
@@ -157,34 +157,8 @@ const truncations: ProgramOf<Extent> = (_, say) =>
     say('a run that is cut short costs its writes, with a warning')
   })
 
-/** The second rollout that adds the option finds a bucket that the replicas without it have left behind, and must not go back to it. */
-const rollouts: ProgramOf<Extent> = (_, say) =>
-  Shop.run(async (shop) => {
-    await shop.start({}, 'released')
-    await shop.serving()
-    for (const version of ['current', 'released', 'current'] as const) {
-      const [before, begunMs] = [shop.counts.length, nowMs()]
-      shop.failures = []
-      await shop.roll(version)
-      const counts = shop.counts.map(({ count }) => count)
-      assert.equal(new Set(counts).size, counts.length, 'the counter went back')
-      assert.deepEqual(shop.failures, [])
-      assert.doesNotMatch(shop.output, /CONCLAVE_RESTARTED|CONCLAVE_BACKUP_FAILED/)
-      say(
-        `a rollout to the ${version} version in ${seconds(nowMs() - begunMs)}: ${counts.length - before} calls, and none fails or is lost`,
-      )
-      if (version !== 'current') continue
-      assert.deepEqual(await shop.stop('SIGTERM'), [0, 0, 0])
-      const highest = shop.highestCount
-      await shop.start()
-      assert.ok((await shop.serving()) >= highest, 'the full stop has lost writes')
-      say('a full stop after it loses nothing')
-    }
-  })
-
 const programs = {
   kills,
-  rollouts,
   stops,
   outage,
   truncations,

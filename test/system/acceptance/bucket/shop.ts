@@ -1,26 +1,19 @@
 /** Three real replicas with a bucket. Each start has new directories and ports. */
-import assert from 'node:assert/strict'
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { bundled } from '../../../support/processes/one-file.ts'
 import { nowMs, until } from '../../../support/processes/waiting.ts'
-import { releasedProgram } from '../released-program.ts'
 import type { Report } from './replica.ts'
 import { Server } from '../harness/storage/server.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
-type Version = keyof typeof settings
 
 const script = 'test/system/acceptance/bucket/replica.ts'
-/** The last release runs without the option `backup`. */
-const settings = { current: {}, released: { BACKUP: undefined } }
 
-const programOf = (version: Version): Promise<string | URL> =>
-  version === 'current' ? bundled(script) : releasedProgram(script)
 const isRunning = ({ exitCode, signalCode }: ChildProcess): boolean =>
   exitCode === null && signalCode === null
 const isReady = (status: Report | undefined): boolean =>
@@ -35,7 +28,6 @@ export class Shop {
   output = ''
   readonly #folder: string
   readonly #children: ChildProcess[] = []
-  #ports: readonly number[] = []
 
   constructor(folder: string, server: Server) {
     this.#folder = folder
@@ -63,27 +55,10 @@ export class Shop {
     return Math.max(...this.counts.map(({ count }) => count))
   }
 
-  async start(env: Environment = {}, version: Version = 'current'): Promise<void> {
-    const program = await programOf(version)
-    this.#list(await freePorts(3))
+  async start(env: Environment = {}): Promise<void> {
+    const [program, ports] = [await bundled(script), await freePorts(3)]
     Object.assign(this, { counts: [], failures: [], statuses: [], output: '' })
-    for (const port of this.#ports) this.#fork(program, port, { ...settings[version], ...env })
-  }
-
-  /** Replaces the replicas one at a time, as a Deployment does: an old one stops when a new one is ready. */
-  async roll(version: Version): Promise<void> {
-    const program = await programOf(version)
-    for (const old of this.#children.filter(isRunning)) {
-      const [port = 0] = await freePorts(1)
-      this.#list([...this.#ports, port])
-      const index = this.#fork(program, port, settings[version])
-      await until('the new replica is ready', () => isReady(this.statuses[index]))
-      old.kill('SIGTERM')
-      assert.deepEqual(await once(old, 'close'), [0, null])
-      this.#list(this.#ports.slice(1))
-      const { length } = this.counts
-      await until('the replicas write', () => this.counts.length > length + 50)
-    }
+    for (const port of ports) this.#fork(program, port, env)
   }
 
   /** Waits until the replicas have written for a while, and the backup has data. Returns the value that they have found. */
@@ -109,21 +84,11 @@ export class Shop {
     return (await Promise.all(ends)).map(([code]) => code as unknown)
   }
 
-  /** Makes discovery return these ports. */
-  #list(ports: readonly number[]): void {
-    const file = join(this.#folder, 'dns')
-    writeFileSync(`${file}.next`, ports.map((port) => `127.0.0.1:${port}`).join())
-    renameSync(`${file}.next`, file)
-    this.#ports = ports
-  }
-
-  /** Starts a replica, and returns the index of its status. */
-  #fork(program: string | URL, port: number, env: Environment): number {
+  #fork(program: string, port: number, env: Environment): void {
     const own = {
-      DNS: join(this.#folder, 'dns'),
       DIR: mkdtempSync(join(this.#folder, 'data-')),
       PORT: String(port),
-      BACKUP: this.server.urlOf('shop'),
+      ENSEMBLE: this.server.urlOf('shop'),
     }
     const child = fork(program, {
       execArgv: [],
@@ -138,6 +103,5 @@ export class Shop {
       // A replica that closes rejects its calls.
       else if (!child.killed) this.failures.push(failure)
     })
-    return index
   }
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
-import { lastRelease } from '../../../support/releases.ts'
+import { lastRelease, type Version } from '../../../support/releases.ts'
 import { releasedProgram } from '../released-program.ts'
 import { inSeconds, variantsOf, type Program } from './extent.ts'
 import { replicaProgram, statusOf, withReplicas, type Replica, type Replicas } from './replicas.ts'
@@ -38,50 +38,6 @@ async function inTurn(replicas: Replicas, round: number): Promise<[Replica, Repl
   return all as [Replica, Replica, Replica]
 }
 
-export const downToOne = repeating({
-  '3 → 1 → 3': async (replicas, round) => {
-    const [first, second] = await inTurn(replicas, round)
-    await replicas.remove([first])
-    await replicas.remove([second])
-    await replicas.nextRun()
-    await replicas.add(2)
-  },
-})
-
-export const evictions = repeating({
-  '3 → 2, and an eviction': async (replicas, round) => {
-    const [first, evicted] = await inTurn(replicas, round)
-    await replicas.remove([first])
-    await replicas.nextRun()
-    await Promise.all([replicas.remove([evicted]), replicas.start(await replicas.create(1))])
-    await replicas.add(1)
-  },
-  'two evictions together': async (replicas, round) => {
-    await replicas.remove((await inTurn(replicas, round)).slice(0, 2))
-    await replicas.add(2)
-  },
-})
-
-/** Without a readiness probe, Kubernetes stops an old pod as soon as the container of a new one runs. */
-export const defaultRollout = repeating({
-  'a pod every second, which starts in 11 s or in 3 s': (replicas, round) =>
-    // For a moment no application runs, and so no job.
-    replicas.ledger.duringOutage(async () => {
-      const startMs = round % 2 === 0 ? 11_000 : 3_000
-      const steps = (await inTurn(replicas, round)).map(async (old, index) => {
-        await sleep(1_000 * index)
-        const fresh = await replicas.create(1)
-        await replicas.dns.publish(fresh.map(({ state }) => state.address))
-        await Promise.all([
-          replicas.remove([old]),
-          sleep(startMs).then(() => replicas.start(fresh)),
-        ])
-      })
-      await Promise.all(steps)
-      await replicas.ready()
-    }),
-})
-
 export const killedBesideNew = repeating({
   'three old replicas are killed 4 s apart': async (replicas, round) => {
     const old = await inTurn(replicas, round)
@@ -99,7 +55,7 @@ export const killedBesideNew = repeating({
 export const growth: Program = async ({ checksTime, operationCount }, say) => {
   let summary = ''
   for (let round = 0; round < operationCount; round += 1) {
-    const setup = { checksTime, shares: true, query: '?name=shop&bootstrap=1' }
+    const setup = { checksTime, shares: true, query: '?volumes=true&name=shop&bootstrap=1' }
     summary = await withReplicas(setup, async (replicas) => {
       while (replicas.up.length < 5) {
         await replicas.add(1)
@@ -113,53 +69,48 @@ export const growth: Program = async ({ checksTime, operationCount }, say) => {
 /** Replicas with volumes stop together or one after the other, and start again. */
 export const stops: Program = async (extent, say) => {
   const { checksTime } = extent
-  for (const query of ['', '?shrink=false']) {
-    const summary = await withReplicas({ checksTime, shares: true, query }, async (replicas) => {
-      await replicas.add(3)
-      for (const round of variantsOf(extent, [2, 1, 0])) {
-        const all = await inTurn(replicas, round)
-        await replicas.ledger.duringOutage(async () => {
-          const begunMs = nowMs()
-          await Promise.all(all.map((replica) => replica.close()))
-          const tookMs = nowMs() - begunMs
-          say(`a full stop has taken ${inSeconds(tookMs)}`)
-          assert(!checksTime || tookMs < maxFullStopMs, `that is more than ${maxFullStopMs} ms`)
-          await startTwoFirst(replicas, all, true)
-          for (const replica of all) await replica.close()
-          const rotated = [...all.slice(round), ...all.slice(0, round)]
-          await startTwoFirst(replicas, rotated, query !== '')
-        })
-      }
-    })
-    say(`${query === '' ? 'by default' : query}: ${summary}`)
-  }
+  const summary = await withReplicas({ checksTime, shares: true }, async (replicas) => {
+    await replicas.add(3)
+    for (const round of variantsOf(extent, [2, 1, 0])) {
+      const all = await inTurn(replicas, round)
+      await replicas.ledger.duringOutage(async () => {
+        const begunMs = nowMs()
+        await Promise.all(all.map((replica) => replica.close()))
+        const tookMs = nowMs() - begunMs
+        say(`a full stop has taken ${inSeconds(tookMs)}`)
+        assert(!checksTime || tookMs < maxFullStopMs, `that is more than ${maxFullStopMs} ms`)
+        await startTwoFirst(replicas, all)
+        for (const replica of all) await replica.close()
+        const rotated = [...all.slice(round), ...all.slice(0, round)]
+        await startTwoFirst(replicas, rotated)
+      })
+    }
+  })
+  say(summary)
 }
 
-async function startTwoFirst(
-  replicas: Replicas,
-  all: readonly Replica[],
-  doTwoWork: boolean,
-): Promise<void> {
+async function startTwoFirst(replicas: Replicas, all: readonly Replica[]): Promise<void> {
   await replicas.start(all.slice(0, 2))
-  if (doTwoWork) await replicas.ready()
+  await replicas.ready()
   await replicas.start(all.slice(2))
   await replicas.ready()
   await replicas.settled()
 }
 
-export const formerRelease = rolloutTo('')
-export const volumesRollout = rolloutTo('?volumes=false')
+export const formerRelease = rolloutFrom(lastRelease, '?volumes=true')
+/** The way on for a service that gets volumes: "Discovery without volumes" in docs/production/upgrading.md. */
+export const toVolumes = rolloutFrom('0.12.0', '?volumes=false')
 
-/** Replicas of the last release are replaced by new ones with these settings, and these by old ones again. */
-function rolloutTo(query: string): Program {
+/** Replicas of a release with these settings are replaced by new ones, and these by old ones again. */
+function rolloutFrom(release: Version, query: string): Program {
   return async ({ checksTime, hasVariants }, say) => {
-    const released = fileURLToPath(await releasedProgram(replicaProgram))
+    const released = fileURLToPath(await releasedProgram(replicaProgram, release))
     const summary = await withReplicas({ checksTime, shares: true }, async (replicas) => {
       const add = async (count: number, program: string | undefined): Promise<void> => {
         const added = await replicas.create(count)
         for (const { state } of added) {
           state.program = program
-          if (program === undefined) state.query = query
+          if (program !== undefined) state.query = query
         }
         await replicas.start(added)
         await replicas.ready()
@@ -174,8 +125,6 @@ function rolloutTo(query: string): Program {
       }
       assert.equal((await statusOf(replicas.up[0]!)).ensembleId, ensembleId)
     })
-    say(
-      `${lastRelease} → this version${query}${hasVariants ? ` → ${lastRelease}` : ''}: ${summary}`,
-    )
+    say(`${release}${query} → this version${hasVariants ? ` → ${release}` : ''}: ${summary}`)
   }
 }

@@ -3,7 +3,7 @@
  * keeps their records in DNS. A record exists from before the start of a process until after its end.
  */
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import type { OpenOptions, ReplicaOptions, Status } from 'conclave'
 import { Ensemble, type Address, type Member } from '../../../support/processes/ensemble.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
@@ -12,7 +12,6 @@ import type { Launch } from '../../../support/processes/service-process.ts'
 import { sleep, until } from '../../../support/processes/waiting.ts'
 import { DnsServer, type Scheme } from './dns-server.ts'
 import type { Extent } from './extent.ts'
-import type { FencedRequest } from './fenced-process.ts'
 import { jobEveryMs, Ledger } from './ledger.ts'
 import type { Notice, ReplicaRequest } from './replica-process.ts'
 
@@ -33,19 +32,7 @@ interface ReplicaState {
   isReady: boolean
 }
 
-type Request = ReplicaRequest | FencedRequest
-
-export type Replica = Member<Request, ReplicaState>
-
-/** Another program for the replicas than replica-process.ts, with its own checks. */
-export interface Work {
-  readonly program: string
-  /** Returns further settings for the process of a replica. */
-  settingsOf(id: number): object
-  note(by: number, notice: never): void
-  /** Ends the calls of these replicas, and throws if anything does not hold. Returns a summary. */
-  check(replicas: readonly Replica[]): Promise<string>
-}
+export type Replica = Member<ReplicaRequest, ReplicaState>
 
 export interface Setup extends Pick<Extent, 'checksTime'> {
   /** Default: `dns`. */
@@ -54,14 +41,10 @@ export interface Setup extends Pick<Extent, 'checksTime'> {
   readonly closes?: boolean
   /** Whether replicas use `share()`. Default: false. */
   readonly shares?: boolean
-  /** The settings at the end of the variable, such as `?bootstrap=1`. Default: none. */
+  /** The settings at the end of the variable. Default: `?volumes=true`. */
   readonly query?: string
   /** Default: that of Conclave. */
   readonly replaceAfterMs?: number | undefined
-  /** Default: replica-process.ts, and the checks of ledger.ts. */
-  readonly work?: Work
-  /** Returns the command that runs the process of a replica. Default: none. */
-  readonly wrapperOf?: (id: number) => readonly string[]
 }
 
 export const statusOf = (replica: Replica): Promise<Status> => replica.ask<Status>('status')
@@ -89,10 +72,8 @@ export class Replicas {
   readonly dns: DnsServer
   /** The option `discover` of the replicas. */
   readonly discover: string
-  /** Replicas that start from now on have a wall clock that is so far ahead. Needs libfaketime. */
-  aheadDays = 0
   readonly #setup: Setup
-  readonly #ensemble: Ensemble<Request, ReplicaState>
+  readonly #ensemble: Ensemble<ReplicaRequest, ReplicaState>
 
   /** Use `withReplicas`. */
   constructor(setup: Setup, dnsPort: number, peerPort: number) {
@@ -192,7 +173,6 @@ export class Replicas {
   /** Ends the calls, and throws if anything does not hold. Returns a summary. */
   async check(): Promise<string> {
     await this.settled()
-    if (this.#setup.work !== undefined) return this.#setup.work.check(this.up)
     await this.nextRun()
     await Promise.all(this.up.map((replica) => replica.ask('finish')))
     const counts = await Promise.all(this.up.map((replica) => replica.ask<number>('count')))
@@ -222,8 +202,13 @@ export class Replicas {
   }
 
   async #launch({ id, dir, state }: Replica): Promise<Launch> {
-    const { checksTime, closes = true, shares = false, query = '', replaceAfterMs } = this.#setup
-    const { work, wrapperOf } = this.#setup
+    const {
+      checksTime,
+      closes = true,
+      shares = false,
+      query = '?volumes=true',
+      replaceAfterMs,
+    } = this.#setup
     const { host, port } = state.address
     const ensemble = { discover: this.discover + (state.query ?? query), replaceAfterMs }
     const options: ReplicaOptions = { dir, ensemble, secret, listen: { host, port } }
@@ -234,10 +219,9 @@ export class Replicas {
       job,
       closes,
       shares,
-      ...work?.settingsOf(id),
     })
     // Without source maps, which each of hundreds of processes would parse.
-    const program = state.program ?? (await bundled(work?.program ?? replicaProgram))
+    const program = state.program ?? (await bundled(replicaProgram))
     // Only the first replica is asked for its memory.
     const flags = [
       ...expectedWarnings.map((code) => `--disable-warning=CONCLAVE_${code}`),
@@ -245,27 +229,16 @@ export class Replicas {
     ]
     state.isReady = false
     return {
-      command: [...(wrapperOf?.(id) ?? []), process.execPath, ...flags, program, settings],
+      command: [process.execPath, ...flags, program, settings],
       // With NODE_EXTRA_CA_CERTS, for example, each start would take a quarter longer.
-      env: clockAhead(this.aheadDays),
+      env: {},
       onNotice: (notice: Notice) => {
         state.isReady ||= notice.type === 'ready'
-        if (work === undefined) this.ledger.note(id, notice)
-        else work.note(id, notice as never)
+        this.ledger.note(id, notice)
       },
       onExit: (how, isKilled) => {
         if (how !== 0 && !isKilled) this.ledger.note(id, { type: 'failed', why: `exit: ${how}` })
       },
     }
   }
-}
-
-/** Returns the environment that moves the wall clock of all threads of a process. */
-function clockAhead(days: number): NodeJS.ProcessEnv {
-  if (days === 0) return {}
-  const library = readdirSync('/usr/lib')
-    .map((folder) => `/usr/lib/${folder}/faketime/libfaketimeMT.so.1`)
-    .find((path) => existsSync(path))
-  assert(library !== undefined, 'libfaketime is missing: `apt-get install libfaketime`')
-  return { LD_PRELOAD: library, FAKETIME: `+${days}d`, FAKETIME_DONT_FAKE_MONOTONIC: '1' }
 }

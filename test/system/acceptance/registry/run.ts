@@ -8,7 +8,6 @@ import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { lastRelease } from '../../../support/releases.ts'
 import { cloud, isDatabase } from '../harness/storage/server.ts'
 import { refusal } from '../bucket/tools.ts'
-import { DnsServer } from '../discovery/dns-server.ts'
 import { databaseEvents } from '../harness/database-faults.ts'
 import { audit, watchEnsemble, withoutFailure } from '../harness/judge.ts'
 import { revokeKey } from '../harness/operator.ts'
@@ -18,6 +17,7 @@ import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.
 import { eitherOfTwo, exits, kills } from './crashes.ts'
 import { underEvent } from './database-events.ts'
 import { patienceMs, type Fleet } from '../harness/fleet.ts'
+import { fromNoVolumes, fromVolumes } from './from-dns.ts'
 import { seconds } from '../harness/history.ts'
 import { moves, movesWithDump } from './moves.ts'
 import {
@@ -184,29 +184,6 @@ const outage: Steps = async (fleet, say, { outageMs }) => {
   assert(history.of('warning').some(({ code }) => code === 'CONCLAVE_BACKUP_FAILED'))
 }
 
-/** DNS lists every replica of either form, as a headless Service does that is kept during the move. */
-const move: Steps = async (fleet, say) => {
-  const { subnet, variables: withUrl } = fleet
-  const port = 7_000
-  const dns = new DnsServer(fleet.folder, 53, 'dns', subnet.gateway)
-  const withDns = { ENSEMBLE: `${dns.discoverAt(port)}?volumes=false`, BACKUP: withUrl.ENSEMBLE }
-  fleet.onChange = (id, isUp) =>
-    isUp ? dns.publish([{ id, host: subnet.hostOf(id), port }]) : dns.withdraw(id)
-  try {
-    fleet.variables = withDns
-    await fleet.start(3)
-    await fleet.settled()
-    fleet.variables = withUrl
-    say(await withoutFailure(fleet, 'a rollout from DNS to the URL'))
-    fleet.variables = withDns
-    say(await withoutFailure(fleet, 'a rollout back'))
-  } finally {
-    fleet.onChange = undefined
-    fleet.variables = withUrl
-    await dns.end()
-  }
-}
-
 /** From the last release and back, under work that must happen once. */
 function upgrade(replicaCount: number): Steps {
   return async (fleet, say) => {
@@ -239,7 +216,9 @@ const programs = {
   'revoked-key': program(revokedKey(3)),
   'revoked-key-pair': program(revokedKey(2)),
   'revoked-key-alone': program(revokedKey(1)),
-  move: program(move),
+  move: program(fromVolumes),
+  'no-volumes': program(fromNoVolumes(false)),
+  'no-volumes-with-backup': program(fromNoVolumes(true)),
   'kills-1-of-1': program(kills(1, 1)),
   'kills-1-of-2': program(kills(1, 2)),
   'kills-2-of-2': program(kills(2, 2)),

@@ -76,7 +76,7 @@ async function rollOut(service: Service, program: string, replacedCount: number)
   const ensemble = `${ports
     .splice(0, 3)
     .map((port) => `127.0.0.1:${port}`)
-    .join()}?volumes=false`
+    .join()}?volumes=true`
   const all: Replica[] = []
   const loads: Promise<void>[] = []
   const start = async (): Promise<void> => {

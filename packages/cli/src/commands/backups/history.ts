@@ -29,8 +29,8 @@ const actionsOfFlags = {
 }
 const unitMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
-const afterChange = `Running replicas stop serving within 10 s. With volumes=false, or standalone, they then restore this data by themselves;
-replace all others by empty ones. Nothing is deleted: to undo this, rewind to the time before it.
+const afterChange = `Running replicas stop serving within 10 s. They then restore this data by themselves, unless they have volumes:
+replace those by empty ones. Nothing is deleted: to undo this, rewind to the time before it.
 `
 
 const afterMove = `The new URL has the data. Roll it out now, with the same secret: replicas that start with it join the running ones.

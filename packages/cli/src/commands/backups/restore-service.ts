@@ -50,7 +50,7 @@ export async function restoreFile(
 function nextSteps({ undoAt }: RestoredService): string {
   if (undoAt === undefined)
     return 'The shared storage now has the file. Start the replicas with this URL and empty directories.\n'
-  return `The shared storage now has the file. Running replicas stop serving within 10 s. With volumes=false, or standalone, they then
-restore it by themselves; replace all others by empty ones. Nothing is deleted: to undo this, rewind to ${undoAt.toISOString()}.
+  return `The shared storage now has the file. Running replicas stop serving within 10 s. They then restore it by themselves, unless
+they have volumes: replace those by empty ones. Nothing is deleted: to undo this, rewind to ${undoAt.toISOString()}.
 `
 }

@@ -186,7 +186,7 @@ function reportOf(
       : []),
     wasRunning === true
       ? 'Leave this replica running: it opens the new ensemble by itself. At first it is the only voter.'
-      : 'Start this replica with discovery, such as s3://BUCKET/PREFIX or dns://NAME:PORT. At first it is the only voter.',
+      : 'Start this replica with discovery, such as s3://BUCKET/PREFIX or dns://NAME:PORT?volumes=true. At first it is the only voter.',
     'Start the other replicas with empty directories. They join it. Do not recover a second one.',
   ].map((step, index) => `  ${String(index + 1)}. ${step}\n`)
   const seed = `${dir} is now the seed of ensemble ${String(ensembleId)}, which replaces ${String(formerEnsembleId)}.`

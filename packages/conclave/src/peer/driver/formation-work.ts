@@ -22,10 +22,7 @@ export type Warn = (code: string, message: string) => void
 
 export interface FormationParts {
   readonly transport: Transport | null
-  readonly store: Pick<
-    Store<unknown>,
-    'identity' | 'mark' | 'noteLed' | 'noteHold' | 'noteWatch' | 'deleteWatch'
-  >
+  readonly store: Pick<Store<unknown>, 'identity' | 'mark' | 'noteWatch' | 'deleteWatch'>
   readonly discover: () => Promise<readonly MemberAddress[]>
   readonly registrar: Registrar | undefined
   readonly warn: Warn | undefined
@@ -70,12 +67,6 @@ export function formationWork({
         await store.deleteWatch().catch((error: unknown) => {
           throw storageError('head-watch', error)
         })
-        return null
-      case 'persist-leader-time':
-        store.noteLed(effect.wallMs)
-        return null
-      case 'persist-hold':
-        store.noteHold(effect.record)
         return null
       case 'persist-watch':
       case 'warn':

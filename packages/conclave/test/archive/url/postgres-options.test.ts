@@ -126,7 +126,6 @@ describe('as the ensemble', () => {
 
     expect(discovery).toMatchObject({
       name: 'prod',
-      volumes: false,
       source: { port: 7_001, location: { label: 'postgres://db:6432/shop', keepMs: 86_400_000 } },
     })
     expect(backupOption(url, discovery)?.label).toBe('postgres://db:6432/shop')
@@ -161,7 +160,7 @@ describe('an error does not show the password', () => {
     ['ada:hush@db/shop?conclave.table=a.b"%3B', 'conclave.table must'],
     ['ada:hush@db/shop?conclave.movedTo=true', 'conclave.movedTo must'],
     ['ada:hush@db/shop?conclave.keepDays=0', 'keepDays must'],
-    ['ada:hush@db/shop?conclave.volumes=true', 'volumes=false'],
+    ['ada:hush@db/shop?conclave.volumes=true', 'leave volumes out'],
   ])('of postgres://%s', async (rest, advice) => {
     expect(await failureOf(() => discoveryOption(`postgres://${rest}`))).toContain(advice)
   })

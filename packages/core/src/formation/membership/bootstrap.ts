@@ -13,12 +13,11 @@ import type { Announcement } from '../../step/announcement.ts'
 import type { DiscoveryProblem, SearchObstacle } from '../support/obstacle.ts'
 import { oddUpTo, memberAt, takeFromEmptiestZone } from './policy.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
-import { isExcused, type RestoreTerms } from '../support/restore-terms.ts'
 import { freshProbeMs } from '../support/timing.ts'
 
 /** The `cause` recorded in the first configuration of a bootstrapped ensemble. */
 export const bootstrapCause = 'bootstrap'
-/** The `cause` if replicas without volumes bootstrap again, because all copies of the former data are lost (F15). */
+/** The `cause` if replicas with a registry bootstrap again, because all copies of the former data are lost (F15). */
 export const dataLostCause = 'bootstrap, because no replica has data any more'
 
 /** A peer that has answered at a discovered address. */
@@ -79,12 +78,11 @@ export function survey(
   own: Announcement,
   discovered: DiscoveredPeers,
   nowMs: number,
-  terms: RestoreTerms,
 ): Answer[] | DiscoveryProblem {
   if (discovered.failure !== null) return { type: 'lookup-failed', failure: discovered.failure }
   if (discovered.lookupCount === 0) return { type: 'awaiting-lookup' }
   const { answers, problems } = collectAnswers(own, discovered, nowMs)
-  return problems.find(({ problem }) => !isExcused(problem, terms))?.problem ?? answers
+  return problems[0]?.problem ?? answers
 }
 
 /** Returns a view: a non-zero hash of the peers' directory ids. The ids are random, so a sum is enough. */
@@ -95,12 +93,8 @@ export function viewOf(answers: readonly Announcement[]): number {
 }
 
 /** Returns why this peer must not bootstrap with the surveyed peers yet, or `null` if they all agree. */
-export function disagreement(
-  own: Announcement,
-  answers: readonly Answer[],
-  terms: RestoreTerms,
-): SearchObstacle | null {
-  const needed = Math.min(own.founderCount, terms.enoughCount)
+export function disagreement(own: Announcement, answers: readonly Answer[]): SearchObstacle | null {
+  const needed = own.founderCount
   if (answers.length < needed) {
     return { type: 'too-few-to-bootstrap', found: answers.length, needed }
   }
@@ -144,9 +138,8 @@ export function bestEnsembles(
   discovered: DiscoveredPeers,
 ): readonly EnsembleId[] {
   const known = [own, ...discovered.introduced]
-  // Only a peer without volumes announces `healing`. Such a peer counts an ensemble as superseded only while a member
-  // of the ensemble that was recovered from it has data (F17).
-  const trusted = own.healing === undefined ? known : known.filter(({ hasData }) => hasData)
+  // With a registry, an ensemble counts as superseded only while a member of its successor has data (F17).
+  const trusted = discovered.hasRegistry ? known.filter(({ hasData }) => hasData) : known
   const superseded = new Set(
     trusted.flatMap(({ configuration }) => configuration?.supersedes ?? []),
   )
@@ -167,8 +160,6 @@ export function bestEnsembles(
   // With a registry, a peer begins alone. Other empty peers with an ensemble were admitted to one that is gone.
   if (discovered.hasRegistry) return own.configuration?.version === 1 ? [own.ensembleId] : []
   // Only bootstraps in progress are left. A peer that has ever seen data joins one only if it has already stored that
-  // bootstrap's configuration, or if replicas without volumes have agreed that the data is lost.
-  const mayJoin = (one: Announcement): boolean =>
-    one === own || (own.healing !== undefined && one.configuration?.cause === dataLostCause)
-  return idsOf(own.hasSeenData ? candidates.filter(mayJoin) : candidates).slice(0, 1)
+  // bootstrap's configuration.
+  return idsOf(own.hasSeenData ? candidates.filter((one) => one === own) : candidates).slice(0, 1)
 }

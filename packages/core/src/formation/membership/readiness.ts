@@ -69,12 +69,12 @@ export function leaderObstacle(
   }
   if (nowMs - sinceMs < leaderlessMs) return id === 0 ? { type: 'joining', ensembleId } : null
   const members = id === 0 ? (newest?.members ?? []) : state.members
-  // A member without volumes (it announces `healing`) has the server id 0 until it may vote (F16). It is running all
+  // A member with a registry (it announces `healing`) has the server id 0 until it may vote (F16). It is running all
   // the same, so look up its id by its directory.
-  const idsWithoutVolumes = [own, ...running]
+  const abstainingIds = [own, ...running]
     .filter(({ healing, ensembleId: its }) => healing !== undefined && its === ensembleId)
     .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
-  const present = [id, ...state.links, ...running.map((one) => one.id), ...idsWithoutVolumes]
+  const present = [id, ...state.links, ...running.map((one) => one.id), ...abstainingIds]
   const voters = id === 0 ? votersOf(members) : state.voters
   // A peer with a later configuration in its log elects nobody with an older log, and needs its own quorum (F21).
   const blocked = [own, ...running].filter(

@@ -3,7 +3,7 @@
  * enough. Peers agree if they announce the same view: a hash of the peers that their discovery finds. `own` is the
  * state that this peer announces. bootstrap.ts has the stateless rules.
  */
-import { formatAddress, type Configuration, type Member } from '../../ensemble/configuration.ts'
+import { type Configuration, type Member } from '../../ensemble/configuration.ts'
 import type { EnsembleId } from '../../ids.ts'
 import type { Random } from '../../random.ts'
 import type { Announcement } from '../../step/announcement.ts'
@@ -11,7 +11,6 @@ import {
   awaitsIntroduction,
   bestEnsembles,
   bootstrapCause,
-  collectAnswers,
   dataLostCause,
   disagreement,
   foundersAmong,
@@ -22,8 +21,7 @@ import { loneStartObstacle } from './lone-start.ts'
 import type { Neighbours } from '../discovery/neighbours.ts'
 import type { SearchObstacle } from '../support/obstacle.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
-import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
-import { agreementMs, silentAddressMs } from '../support/timing.ts'
+import { agreementMs } from '../support/timing.ts'
 
 /** What a peer without data does next. */
 export type Choice =
@@ -37,9 +35,7 @@ export interface SearchParts {
   readonly random: Random
   readonly voterCount: number
   /** Only with the option `backup`. A closed head proves that the ensemble which the peers may have seen has stopped. */
-  readonly applicant:
-    | { readonly hasSeenClosedHead: boolean; readonly terms: RestoreTerms }
-    | undefined
+  readonly applicant: { readonly hasSeenClosedHead: boolean } | undefined
 }
 
 /** How many lookups must confirm the agreement. `ofFew` applies if fewer replicas than `voterCount` may bootstrap. */
@@ -57,8 +53,6 @@ export class Search {
   view = 0
   readonly #parts: SearchParts
   #agreement: Agreement | null = null
-  /** Since when each listed address has not answered, while no ensemble was in sight. */
-  #silentSinceMs = new Map<string, number>()
 
   constructor(parts: SearchParts) {
     this.#parts = parts
@@ -71,7 +65,6 @@ export class Search {
     this.#agreement = null
     const best = bestEnsembles(own, this.#parts.discovered)
     const [first] = best
-    if (first !== undefined) this.#silentSinceMs.clear()
     if (best.includes(own.ensembleId)) return { type: 'join', ensembleId: own.ensembleId }
     if (first === undefined && this.#parts.discovered.hasRegistry)
       return this.#startAlone(own, nowMs)
@@ -94,15 +87,12 @@ export class Search {
   /**
    * Bootstraps an ensemble, or returns why the peer must wait. Bootstrapping must be enabled (`founderCount` > 0), no
    * peer may have seen data, and all listed peers must answer with the same view for `agreementMs` and further lookups.
-   * Then only the peer with the lowest directory id bootstraps, and the others join it. A restore has easier terms.
+   * Then only the peer with the lowest directory id bootstraps, and the others join it.
    */
   #bootstrap(own: Announcement, before: Agreement | null, nowMs: number): Choice {
     const { discovered, neighbours, random, voterCount, applicant } = this.#parts
     const hasEnded = applicant?.hasSeenClosedHead === true
-    const someKeepDisks = discovered.introduced.some(({ healing }) => healing === undefined)
-    const terms = applicant === undefined || someKeepDisks ? noRestore : applicant.terms
-    const answers = survey(own, discovered, nowMs, terms)
-    const silentMs = this.#measureSilence(own, nowMs)
+    const answers = survey(own, discovered, nowMs)
     const allAnswered = Array.isArray(answers)
     if (allAnswered) this.view = viewOf(answers)
     if (own.founderCount === 0) {
@@ -115,39 +105,20 @@ export class Search {
       })
     }
     if (!allAnswered) return waitFor(answers)
-    const obstacle = disagreement(own, answers, terms)
-    // Empty replicas that keep restarting may never agree beside a silent address. The claim chooses among them (B9).
-    const hasWaited = (silentMs !== null && silentMs >= silentAddressMs) || terms.holdsClaim
-    const mayActAlone = hasWaited && discovered.lookupCount > confirmations.ofFew
-    if (obstacle !== null && !(mayActAlone && obstacle.type === 'view-mismatch'))
-      return waitFor(obstacle)
+    const obstacle = disagreement(own, answers)
+    if (obstacle !== null) return waitFor(obstacle)
     const { view } = this
     const { lookupCount } = discovered
     const agreement = before?.view === view ? before : { view, sinceMs: nowMs, lookupCount }
     this.#agreement = agreement
-    const needed =
-      Math.min(own.founderCount, answers.length) < voterCount
-        ? confirmations.ofFew
-        : confirmations.usual
+    const needed = own.founderCount < voterCount ? confirmations.ofFew : confirmations.usual
     const hasLasted =
       nowMs - agreement.sinceMs >= agreementMs && lookupCount - agreement.lookupCount >= needed
-    const isActor = silentMs === null && answers[0]?.boot === own.boot
-    const mayAct = mayActAlone || (hasLasted && isActor)
-    if (!mayAct || awaitsIntroduction(discovered, nowMs)) {
+    const isActor = answers[0]?.boot === own.boot
+    if (!hasLasted || !isActor || awaitsIntroduction(discovered, nowMs)) {
       return waitFor({ type: 'bootstrap-pending', count: answers.length })
     }
     return bootstrapOf(random.identifier(), foundersAmong(answers, voterCount), bootstrapCause)
-  }
-
-  /** Returns the shortest silence of a listed address, or `null` if all answer. A failed lookup begins each anew. */
-  #measureSilence(own: Announcement, nowMs: number): number | null {
-    const { discovered } = this.#parts
-    if (discovered.failure !== null) this.#silentSinceMs.clear()
-    const silent = collectAnswers(own, discovered, nowMs).problems.map(({ address }) =>
-      formatAddress(address),
-    )
-    this.#silentSinceMs = new Map(silent.map((one) => [one, this.#silentSinceMs.get(one) ?? nowMs]))
-    return silent.length === 0 ? null : nowMs - Math.max(...this.#silentSinceMs.values())
   }
 }
 

@@ -1,17 +1,14 @@
 /**
- * Automatic recovery for peers with `volumes=false`. After the quorum is lost, and all replicas have agreed on that for
+ * Automatic recovery for peers with a registry. After the quorum is lost, and all replicas have agreed on that for
  * a waiting period (the hold), one replica starts a new ensemble, the successor. Peers of the old ensemble stop voting,
  * set their files aside, and join the successor.
  *
- * Peers exchange announcements of their state, and `own` is this peer's. Only peers with `volumes=false` announce the
+ * Peers exchange announcements of their state, and `own` is this peer's. Only peers with a registry announce the
  * field `healing`, their recovery state. `discovered.heard` has the last announcement of every peer that made contact.
  * `discovered.introduced` is the trusted part: the peers that our discovery lists, or whose discovery lists us.
  *
  *   plan.ts            whether the replicas may recover, and which replica does so
  *   hold.ts            the hold
- *   held-time.ts       the part of a hold that outlasts a restart of empty replicas
- *   absences.ts        how unresponsive addresses affect the hold
- *   vote-clearance.ts  when a peer may vote after a start, or after agreeing to a recovery
  *   lineage.ts         which of two ensembles takes precedence
  *   epochs.ts          where the epochs of a new ensemble begin
  *
@@ -20,19 +17,13 @@
 import type { Configuration, MemberAddress } from '../../ensemble/configuration.ts'
 import type { Random } from '../../random.ts'
 import type { Announcement, HealingClaims } from '../../step/announcement.ts'
+import type { FormationOptions } from '../../step/recovered-state.ts'
 import type { Reopening } from '../../step/reopening.ts'
 import type { Zab } from '../../zab/zab.ts'
 import { awaitsIntroduction, foundersAmong, dataLostCause } from '../membership/bootstrap.ts'
 import type { Heard } from '../discovery/discovered-peers.ts'
-import type { VoteBlocker, Obstacle, RecoveryBlocker } from '../support/obstacle.ts'
-import {
-  briefStopMs,
-  fullStopMs,
-  leaderlessMs,
-  persistLeaderTimeMs,
-  takeBackMs,
-} from '../support/timing.ts'
-import { voteBlockerOf, possibleServicePeers, type Abstention } from './vote-clearance.ts'
+import type { Obstacle, RecoveryBlocker } from '../support/obstacle.ts'
+import { freshProbeMs, fullStopMs, leaderlessMs, takeBackMs } from '../support/timing.ts'
 import { bootstrapEpoch, clockEpochOf, epochsSkippedByRecovery, recoveredIdOf } from './epochs.ts'
 import { Hold, type HoldParts, type PendingRecovery } from './hold.ts'
 import { beats, compareData } from './lineage.ts'
@@ -41,6 +32,8 @@ import { isSeed } from './manual.ts'
 export interface AutoRecoveryParts extends HoldParts {
   readonly zab: Zab
   readonly random: Random
+  readonly voterCount: number
+  readonly options: FormationOptions
 }
 
 /** What the peer must do now: reopen its store (to recover, or to move its files), or bootstrap an ensemble. */
@@ -55,29 +48,20 @@ export class AutoRecovery {
   #holdResult: PendingRecovery | RecoveryBlocker | null = null
   /** A replica of an ensemble that takes precedence over this peer's, preferably a replica with a leader. */
   #successor: Heard | undefined
-  /** Since when and why the peer does not vote. `null` while it may vote. */
-  #abstention: (Abstention & { readonly blocker: VoteBlocker | null }) | null
+  /** Set while the peer does not vote. `rival` is the replica of a related ensemble that it waits for. */
+  #abstention: { readonly rival?: Heard } | null
   /** While this peer's files are set aside: when another replica last had a leader. */
   #leaderSeenMs: number | undefined
-  #nextPersistMs = -Infinity
-  #isFirstStep = true
   /** The highest epoch that this peer has heard of, in any ensemble. */
-  #heardEpoch: number
+  #heardEpoch = 0
   #wallMs = 0
 
   constructor(parts: AutoRecoveryParts) {
     this.#parts = parts
     this.#hold = new Hold(parts)
-    this.#heardEpoch = parts.options.held?.heardEpoch ?? 0
     // A member starts by abstaining, because its ensemble may have been recovered while it was stopped. That applies
     // only if discovery manages the members (`isBound`: server ids are bound to data directories).
-    this.#abstention = parts.state.isBound
-      ? {
-          sinceMs: -Number.MAX_VALUE,
-          followsBriefStop: false,
-          blocker: { type: 'awaiting-lookup' },
-        }
-      : null
+    this.#abstention = parts.state.isBound ? {} : null
   }
 
   /** Returns the `healing` field of this peer's announcement. */
@@ -115,21 +99,18 @@ export class AutoRecovery {
    * action if the peer must set its files aside, restore them, or start the new ensemble.
    */
   step(own: Announcement, wallMs: number): RecoveryAction | null {
-    const { introduced, hasRegistry } = this.#parts.discovered
+    const { introduced } = this.#parts.discovered
     this.#wallMs = wallMs
-    if (this.#isFirstStep) this.#measureDowntime()
     this.#raiseEpochs(own, introduced)
     const successors = introduced.filter((one) => beats(one, own))
     this.#successor = successors.find((one) => this.#hasLiveLeader(one)) ?? successors[0]
     const awaitsSuccessorData = this.#parts.options.hasSetAside === true && !own.hasData
-    // With a registry, empty replicas need no hold: see membership/lone-start.ts.
-    const startsAlone = hasRegistry && ![own, ...introduced].some(({ hasData }) => hasData)
+    // Empty replicas need no hold: see membership/lone-start.ts.
+    const startsAlone = ![own, ...introduced].some(({ hasData }) => hasData)
     const needsHold = own.leader === 0 && !awaitsSuccessorData && !startsAlone
     if (!needsHold) this.#hold.end()
     this.#holdResult = needsHold ? this.#hold.step(own) : null
     this.#decideVote(own)
-    // With a registry, a member votes at once after any stop.
-    if (!hasRegistry) this.#maybePersistLeaderTime(own)
     if (own.isLeaving) return this.#maybeStartEnsemble(own)
     if (awaitsSuccessorData) return this.#maybeTakeBack(introduced)
     return this.#maybeSetAside(own) ?? this.#maybeStartEnsemble(own)
@@ -166,13 +147,11 @@ export class AutoRecovery {
   amend(obstacle: Obstacle | null): Obstacle | null {
     const { pending } = this
     const holdResult = this.#holdResult
-    const blocker = this.#abstention?.blocker ?? null
+    const rival = this.#abstention?.rival
     const isEnsembleLost = obstacle?.type === 'leaderless' || obstacle?.type === 'data-seen-earlier'
     if (this.#successor?.leader) return { type: 'superseded', by: this.#successor.ensembleId }
-    // Report no countdown for a first bootstrap, which does not wait for the hold. A restore beside an address that
-    // does not answer waits for it (B7).
-    const needsHold = isEnsembleLost || obstacle?.type === 'probe-failed'
-    if (pending !== null && (needsHold || pending.type === 'recover')) {
+    // Report no countdown for a first bootstrap, which does not wait for the hold.
+    if (pending !== null && (isEnsembleLost || pending.type === 'recover')) {
       const { type: how, actor, inMs } = pending
       return { type: 'recovery-pending', how, address: actor.address, inMs }
     }
@@ -181,8 +160,8 @@ export class AutoRecovery {
       const missing = obstacle.type === 'leaderless' ? obstacle.missing : []
       return { type: 'recovery-blocked', missing, blocker: holdResult }
     }
-    if (blocker !== null && (hasQuorum || obstacle?.type === 'joining')) {
-      return { type: 'abstaining', blocker }
+    if (rival !== undefined && (hasQuorum || obstacle?.type === 'joining')) {
+      return { type: 'abstaining', rivalAt: rival.address }
     }
     return obstacle
   }
@@ -202,41 +181,30 @@ export class AutoRecovery {
     if (loserHasReachedEpoch && own.leader !== 0) zab.endEpoch()
   }
 
-  /** Notes whether the peer last had a leader (`ledAtMs`) so recently that it cannot have missed a whole hold. */
-  #measureDowntime(): void {
-    this.#isFirstStep = false
-    const stoppedMs = this.#wallMs - (this.#parts.options.ledAtMs ?? -Infinity)
-    const followsBriefStop = stoppedMs >= 0 && stoppedMs < briefStopMs
-    this.#abstention &&= { ...this.#abstention, followsBriefStop }
-  }
-
-  /** Periodically persists the time while there is a leader, so that the next start can measure its downtime. */
-  #maybePersistLeaderTime(own: Announcement): void {
-    const { nowMs, outbox, checksSilence } = this.#parts.state
-    // `checksSilence` is false in the first step after a process pause, when `own.leader` may be stale.
-    if (own.leader === 0 || !this.mayVote || !checksSilence || nowMs < this.#nextPersistMs) return
-    this.#nextPersistMs = nowMs + persistLeaderTimeMs
-    outbox.add({ type: 'persist-leader-time', wallMs: this.#wallMs })
-  }
-
   /**
-   * Stops voting if the ensemble is superseded, or the hold has elapsed. Otherwise resumes voting once
-   * vote-clearance.ts allows it.
+   * Stops voting if the ensemble is superseded, or the hold has elapsed. Otherwise resumes voting, unless a peer of a related
+   * ensemble must stop first (F16). The lease keeps a replaced ensemble from serving, so no answer is awaited (U1).
    */
   #decideVote(own: Announcement): void {
     const { state, zab, discovered, options } = this.#parts
-    const { nowMs } = state
-    // `#successor` covers only introduced peers. Without a leader, also yield to a winning ensemble whose peer has only
-    // just made contact: that peer may have seen this one abstain, and begun to vote (F16).
+    // A peer that has only just made contact counts too, because the next lookup may still introduce it. It may have seen
+    // this one abstain, and begun to vote.
+    const possiblePeers = (): Heard[] =>
+      discovered.heard.filter(
+        (one) => discovered.introduced.includes(one) || state.nowMs - one.firstMs < freshProbeMs,
+      )
     const isBeaten =
       this.#successor !== undefined ||
-      (own.leader === 0 && possibleServicePeers(discovered, nowMs).some((one) => beats(one, own)))
+      (own.leader === 0 && possiblePeers().some((one) => beats(one, own)))
     if (isBeaten || this.pending?.inMs === 0 || options.isSuperseded) {
-      this.#abstention = { sinceMs: nowMs, followsBriefStop: false, blocker: null }
+      this.#abstention = {}
       zab.resign()
     } else if (this.#abstention !== null) {
-      const blocker = voteBlockerOf(own, discovered, this.#abstention, nowMs)
-      this.#abstention = blocker === null ? null : { ...this.#abstention, blocker }
+      // A peer with a server id votes. Only one that announces `healing` resigns by itself.
+      const rival = possiblePeers().find(
+        (one) => beats(one, own) || (beats(own, one) && one.id !== 0 && !!one.healing),
+      )
+      this.#abstention = rival === undefined ? null : { rival }
     }
   }
 
@@ -246,7 +214,7 @@ export class AutoRecovery {
 
   /**
    * Sets this peer's files aside, so that it can join the successor, once the successor has a leader. A successor with
-   * `volumes=false` raises its epoch above this peer's (`#raiseEpochs`), so in that case wait for the higher epoch too
+   * a registry raises its epoch above this peer's (`#raiseEpochs`), so in that case wait for the higher epoch too
    * (F17).
    */
   #maybeSetAside(own: Announcement): RecoveryAction | null {
@@ -263,9 +231,9 @@ export class AutoRecovery {
    */
   #maybeTakeBack(introduced: readonly Heard[]): RecoveryAction | null {
     const { nowMs } = this.#parts.state
-    const { hasRegistry, listing, lookupProblem } = this.#parts.discovered
-    // A settled successor with a registry looks for nobody, so its silence says nothing until this peer can find it.
-    const isBlind = hasRegistry && (listing === null || lookupProblem !== null)
+    const { listing, lookupProblem } = this.#parts.discovered
+    // A settled successor looks for nobody, so its silence says nothing until this peer can find it.
+    const isBlind = listing === null || lookupProblem !== null
     const mayLive = isBlind || introduced.some((one) => this.#hasLiveLeader(one))
     if (this.#leaderSeenMs === undefined || mayLive) this.#leaderSeenMs = nowMs
     return nowMs - this.#leaderSeenMs >= takeBackMs ? { type: 'take-back' } : null

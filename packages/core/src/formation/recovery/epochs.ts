@@ -1,5 +1,5 @@
 /**
- * Chooses the first epoch when replicas without volumes bootstrap or recover an ensemble, so that fencing tokens keep
+ * Chooses the first epoch when replicas with a registry bootstrap or recover an ensemble, so that fencing tokens keep
  * rising even if data was lost.
  *
  * A fencing token is a zxid, whose high bits are the epoch (the leader's term). A new ensemble that started at epoch 1

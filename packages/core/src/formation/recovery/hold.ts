@@ -1,33 +1,24 @@
 /**
- * The hold: the waiting period during which all replicas without volumes must agree before they recover or bootstrap a
+ * The hold: the waiting period during which the replicas with a registry must agree before they recover or restore a
  * lost ensemble.
  *
  * Each replica announces a hash of the replicas that it sees, and replicas agree if their hashes are equal. An "empty"
  * replica has no data, or only a corrupt store. The "actor" is the replica that will start the new ensemble. A replica announces its
  * hash and its countdown in the field `healing`.
  *
- * Invariant F14: the same processes with data agree without a break. A failed lookup resets the hold, and so does a
- * silent address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until
- * they agree. If all are empty, their restarts only pause the hold (held-time.ts).
- *
- * Invariant B7: if all are empty and the archive has a chain, an address at which nothing listens counts as a replica.
- * Old pods that crash at every start would otherwise block the rollout of their repair. The claim of the head then
- * confirms that nobody serves, and turns the bootstrap into a restore.
+ * Invariant F14: the same processes with data agree. A failed lookup resets the hold. The claim of the head keeps two owners
+ * apart, so the time for which the head has not changed counts too, and a break only pauses the hold (U9).
  *
  * Invariant B8: if all stores with data are corrupt, and the archive has a chain of their service, they count as no data.
  */
-import { memberWith, sameAddress, type MemberAddress } from '../../ensemble/configuration.ts'
+import { memberWith, type MemberAddress } from '../../ensemble/configuration.ts'
 import type { EnsembleId } from '../../ids.ts'
 import type { Replica } from '../../state/replica.ts'
 import type { Announcement } from '../../step/announcement.ts'
-import type { FormationOptions } from '../../step/recovered-state.ts'
 import type { ZabState } from '../../zab/state.ts'
-import { Absences } from './absences.ts'
-import { collectAnswers, type Answer, type ProbeSummary } from '../membership/bootstrap.ts'
+import { collectAnswers, type Answer } from '../membership/bootstrap.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
 import type { RecoveryBlocker } from '../support/obstacle.ts'
-import { isExcused, noRestore, type RestoreTerms } from '../support/restore-terms.ts'
-import { HeldTime } from './held-time.ts'
 import {
   agreementMs,
   closingHoldMs,
@@ -41,18 +32,11 @@ export interface HoldParts {
   readonly state: ZabState
   readonly discovered: DiscoveredPeers
   readonly replica: () => Replica
-  readonly voterCount: number
-  readonly options: FormationOptions
-  /** Only with the option `backup`. */
-  readonly applicant:
-    | {
-        readonly hasSeenChain: boolean
-        readonly unchangedMs: number
-        readonly hasOwnerEnded: boolean
-        readonly terms: RestoreTerms
-        replacesCorrupt(ensembleId: EnsembleId): boolean
-      }
-    | undefined
+  readonly applicant: {
+    readonly unchangedMs: number
+    readonly hasOwnerEnded: boolean
+    replacesCorrupt(ensembleId: EnsembleId): boolean
+  }
 }
 
 /** An automatic recovery that all replicas agree on. */
@@ -69,23 +53,19 @@ export class Hold {
   dataView = 0
   holdMs = recoveryHoldMs
   readonly #parts: HoldParts
-  readonly #absences: Absences
-  readonly #held: HeldTime
   /** The other replicas of the last round. */
   #others: readonly Announcement[] = []
   #agreedSinceMs = Infinity
-  /** The time that these replicas had already agreed when the current agreement began. */
+  /** How long the head had not changed when the current agreement began. */
   #earlierMs = 0
   #lastStepMs = -Infinity
   #sessionExpiryMs = 0
 
   constructor(parts: HoldParts) {
     this.#parts = parts
-    this.#absences = new Absences(parts.discovered)
-    this.#held = new HeldTime(parts.state, parts.discovered, parts.options.held)
   }
 
-  /** The addresses of the other replicas. They are probed even if a lookup returns a sample that omits them. */
+  /** The addresses of the other replicas. They are probed even if the registry omits them. */
   get addresses(): readonly MemberAddress[] {
     return this.#others.flatMap(({ address }) => address ?? [])
   }
@@ -97,7 +77,6 @@ export class Hold {
   /** Ends the hold, because there is a leader. */
   end(): void {
     this.#reset()
-    this.#held.clear()
     this.#others = []
   }
 
@@ -109,66 +88,37 @@ export class Hold {
    * - The timer runs on, but the recovery is blocked, while only empty replicas are missing or disagree.
    */
   step(own: Announcement): PendingRecovery | RecoveryBlocker {
-    const { state, discovered, voterCount, applicant } = this.#parts
+    const { state, discovered, applicant } = this.#parts
     const { nowMs, quorum } = state
     // A peer that was paused has not seen what happened meanwhile.
     if (nowMs - this.#lastStepMs > freshProbeMs) this.#reset()
     this.#lastStepMs = nowMs
-    const terms = applicant?.terms ?? noRestore
-    this.#held.review(applicant !== undefined, terms.isClosed)
-    const { lookupProblem, lookupCount } = discovered
+    const { lookupProblem, lookupCount, listing } = discovered
     if (lookupProblem !== null)
       return this.#resetFor({ type: 'lookup-failed', failure: lookupProblem })
-    if (lookupCount === 0) return { type: 'awaiting-lookup' }
-    if (discovered.hasRegistry && discovered.listing === null) return { type: 'awaiting-lookup' }
-    const { answers: listed, problems } = this.#survey(own, terms)
-    const { restarting, delay, reset } = this.#absences.classify(problems, isEmpty(own))
-    if (reset !== undefined) return this.#resetFor(reset)
-    const others = this.#collectOthers(own, listed).filter(
-      (one) => !isEmpty(one) || !restarting.some((address) => sameAddress(address, one.address)),
-    )
+    if (lookupCount === 0 || listing === null) return { type: 'awaiting-lookup' }
+    const listed = this.#survey(own)
+    const others = this.#collectOthers(own, listed)
     const replicas = [own, ...others]
     const restorer = this.#restorerAmong(replicas)
     const someHaveData = restorer === undefined && replicas.some(({ hasData }) => hasData)
-    const excused = applicant?.hasSeenChain === true ? restarting : []
-    const missed = problems.find(({ address }) => !excused.includes(address))
-    if (!someHaveData && missed !== undefined) return this.#resetFor(missed.problem)
-    const plan = planRecovery({
-      own,
-      replicas,
-      restartingCount: restarting.length,
-      listed,
-      quorum,
-      voterCount,
-      restorer,
-      enoughCount: terms.enoughCount,
-    })
-    if (!('actor' in plan) && plan.type !== 'too-few-to-recover') {
-      return this.#resetFor(delay ?? plan)
-    }
+    const plan = planRecovery({ own, replicas, listed, quorum, restorer })
+    if (!('actor' in plan)) return this.#resetFor(plan)
     // Only a change among these replicas resets the hold: the non-empty ones in a recovery, and all in a bootstrap.
     const required = someHaveData ? replicas.filter((one) => !isEmpty(one)) : replicas
     this.#setDataView(viewOf(required))
-    if (!this.isRunning)
-      this.#earlierMs = someHaveData ? this.#watchedMs : this.#held.msOf(replicas)
-    this.#setHoldMs('actor' in plan && plan.isUrgent)
+    if (!this.isRunning) this.#earlierMs = Math.floor(applicant.unchangedMs)
+    this.#setHoldMs(plan.isUrgent)
     const dissenting = others.filter(({ healing }) => healing?.dataView !== this.dataView)
     if (dissenting.some((one) => required.includes(one))) this.#agreedSinceMs = Infinity
-    if (delay !== undefined) return delay
-    if (!('actor' in plan)) return plan
     if (dissenting[0] !== undefined)
       return { type: 'replica-disagrees', address: dissenting[0].address }
     this.#agreedSinceMs = Math.min(this.#agreedSinceMs, nowMs)
-    const isRenewal =
-      !someHaveData && (terms.isClosed || replicas.some((one) => one.hasSeenData || one.hasData))
-    if (isRenewal && problems.length === 0)
-      this.#held.note(replicas, this.#earlierMs + nowMs - this.#agreedSinceMs)
     const holds = required.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
     const endMs = this.#agreedSinceMs + Math.max(...holds)
     // An empty replica may have started in the middle of the hold, so it uses the actor's countdown.
     const announcedMs = required.includes(own) ? undefined : plan.actor.healing?.leftMs
-    if (announcedMs === null)
-      return problems[0]?.problem ?? { type: 'replica-disagrees', address: plan.actor.address }
+    if (announcedMs === null) return { type: 'replica-disagrees', address: plan.actor.address }
     const inMs = announcedMs ?? Math.max(0, Math.ceil(endMs - nowMs))
     // A member that returns during the hold may resume voting, and relies on this peer to discover it (F16). So require
     // a lookup that began after the hold ended.
@@ -178,19 +128,12 @@ export class Hold {
     return { ...plan, inMs, listed, isConfirmed }
   }
 
-  /** Returns the results of the probes, without the addresses that a restore does not wait for (B9). */
-  #survey(own: Announcement, terms: RestoreTerms): ProbeSummary {
+  /** Returns the listed replicas that answer. The registry lists this peer, even if a NAT keeps it from reaching itself. */
+  #survey(own: Announcement): readonly Answer[] {
     const { state, discovered } = this.#parts
-    const { answers, problems } = collectAnswers(own, discovered, state.nowMs)
+    const { answers } = collectAnswers(own, discovered, state.nowMs)
     const { address } = own
-    // A registry lists this peer, even if a NAT keeps it from reaching itself.
-    if (discovered.hasRegistry && address !== undefined && answers.length === 0)
-      answers.push({ ...own, address })
-    const isRestore = [own, ...discovered.heard].every(isEmpty)
-    return {
-      answers,
-      problems: problems.filter(({ problem }) => !isRestore || !isExcused(problem, terms)),
-    }
+    return address !== undefined && answers.length === 0 ? [{ ...own, address }] : answers
   }
 
   /** Returns the replica that replaces its corrupt store by the archive, unless an intact store is among them. */
@@ -199,20 +142,13 @@ export class Hold {
     const isCorrupt = (one: Announcement): boolean => one.hasData && one.healing?.isDamaged === true
     if (!replicas.every((one) => isEmpty(one) || isCorrupt(one))) return undefined
     return replicas
-      .filter((one) => one.hasData && this.#parts.applicant?.replacesCorrupt(one.ensembleId))
+      .filter((one) => one.hasData && this.#parts.applicant.replacesCorrupt(one.ensembleId))
       .sort((a, b) => (a.directoryId < b.directoryId ? -1 : 1))[0]
-  }
-
-  /** With a registry, the claim keeps two owners apart. So its time counts here too, and a break only pauses the hold (U9). */
-  get #watchedMs(): number {
-    const { discovered, applicant } = this.#parts
-    return discovered.hasRegistry ? Math.floor(applicant?.unchangedMs ?? 0) : 0
   }
 
   #reset(): void {
     this.dataView = 0
     this.#agreedSinceMs = Infinity
-    this.#absences.clear()
   }
 
   #resetFor(blocker: RecoveryBlocker): RecoveryBlocker {
@@ -221,20 +157,17 @@ export class Hold {
   }
 
   #setDataView(dataView: number): void {
-    if (dataView !== this.dataView) {
-      this.#reset()
-      this.dataView = dataView
-      this.#sessionExpiryMs = this.#longestSessionMs()
-    }
-    this.#absences.noteEmpty(dataView)
+    if (dataView === this.dataView) return
+    this.#reset()
+    this.dataView = dataView
+    this.#sessionExpiryMs = this.#longestSessionMs()
   }
 
   #setHoldMs(isUrgent: boolean): void {
     const usualMs = isUrgent ? closingHoldMs : recoveryHoldMs
-    const waitedMs = this.#parts.discovered.hasRegistry ? this.#earlierMs : 0
-    const leftMs = Math.max(usualMs - this.#earlierMs, this.#sessionExpiryMs - waitedMs)
+    const leftMs = Math.max(usualMs, this.#sessionExpiryMs) - this.#earlierMs
     // The claim of a closed head waits for the sessions that were left.
-    this.holdMs = Math.max(agreementMs, this.#parts.applicant?.hasOwnerEnded === true ? 0 : leftMs)
+    this.holdMs = Math.max(agreementMs, this.#parts.applicant.hasOwnerEnded ? 0 : leftMs)
   }
 
   /**
@@ -251,9 +184,8 @@ export class Hold {
     this.#others = discovered.heard.filter(
       (one) => state.nowMs - one.atMs <= freshProbeMs && belongsToService(one),
     )
-    // With a registry, the head decides, and a survivor waits for no empty replica (U5).
-    const ignoresEmpty = discovered.hasRegistry && !isEmpty(own)
-    return this.#others.filter((one) => !ignoresEmpty || !isEmpty(one))
+    // The head decides, and a survivor waits for no empty replica (U5).
+    return this.#others.filter((one) => isEmpty(own) || !isEmpty(one))
   }
 
   /** Returns the longest session timeout in the log, plus a margin. After that time, no process holds a lock. */

@@ -37,16 +37,6 @@ export function isSeed(configuration: Configuration | null): boolean {
   return (configuration.supersedes?.length ?? 0) > 0
 }
 
-/** Returns true for the first configuration after `conclave recover`. */
-export function isManualSeed(configuration: Configuration | null): boolean {
-  return isSeed(configuration) && configuration?.cause?.endsWith(manualSuffix) === true
-}
-
-/** Returns true for the first configuration after the restore of a closed head. */
-export function isSeedOfClosedHead(configuration: Configuration | null): boolean {
-  return isSeed(configuration) && configuration?.cause?.endsWith(closedSuffix) === true
-}
-
 /** What is in the directory of the survivor. */
 export interface Survivor {
   readonly configuration: Configuration

@@ -8,10 +8,10 @@ export type Warning = Extract<FormationEffect, { readonly type: 'warn' }>
 /** `backup` is the URL of the archive, if there is one. */
 export function bootstrapWarning(
   ensembleId: EnsembleId,
-  volumes: boolean | undefined,
+  hasRegistry: boolean,
   backup: string | undefined,
 ): Warning {
-  const tokens = volumes === false ? 'may be lower than before' : 'start low again'
+  const tokens = hasRegistry ? 'may be lower than before' : 'start low again'
   const why = backup === undefined ? '' : `, because ${backup} has no data`
   const check = backup === undefined ? '' : 'check that URL. If it is correct, '
   const message = `this service begins empty${why}. That is right for a first deploy, and needs no action. Otherwise ${check}the former data is lost, and fencing tokens ${tokens}: set minToken if a database refuses them. The replicas have begun a new ensemble, ${String(ensembleId)}; bootstrap=false makes them wait instead`

@@ -51,7 +51,7 @@ export type SearchObstacle =
   /** Several ensembles answer, and the peer must not guess which is the right one. */
   | { readonly type: 'several-ensembles'; readonly ensembleIds: readonly EnsembleId[] }
 
-/** Why replicas without volumes cannot recover their ensemble automatically. */
+/** Why replicas with a registry cannot recover their ensemble automatically. */
 export type RecoveryBlocker =
   | SearchObstacle
   /** A quorum of the voters is running, and could elect a leader normally. */
@@ -62,29 +62,21 @@ export type RecoveryBlocker =
   | { readonly type: 'all-stores-corrupt' }
   /** The ensemble still has a static member list, which automatic recovery does not support. */
   | { readonly type: 'static-member-list' }
-  /** Fewer replicas answer than a recovery needs. */
-  | { readonly type: 'too-few-to-recover'; readonly found: number; readonly needed: number }
   /** The replica at the address still has a leader. */
   | { readonly type: 'replica-has-leader'; readonly address: MemberAddress | undefined }
-  /** The replica at the address lacks the setting `volumes=false`. */
+  /** The replica at the address does not use the registry yet. */
   | { readonly type: 'replica-has-volumes'; readonly address: MemberAddress | undefined }
   /** The replica at the address is shutting down, so it cannot take part in a bootstrap. */
   | { readonly type: 'replica-closing'; readonly address: MemberAddress | undefined }
   /** The replica at the address sees a different set of replicas, or is blocked itself. */
   | { readonly type: 'replica-disagrees'; readonly address: MemberAddress | undefined }
 
-/** Why a peer without volumes does not vote yet: its ensemble may have been recovered without it. */
-export type VoteBlocker =
-  | DiscoveryProblem
-  /** An ensemble that a recovery has split from this peer's answers, and one of the two must stop first. */
-  | { readonly type: 'rival-ensemble'; readonly address: MemberAddress | undefined }
-
-/** Obstacles that only occur with `volumes=false`. */
+/** Obstacles that only occur with a registry. */
 export type RecoveryObstacle =
   /** The recovered ensemble `by` has replaced this peer's, and the peer is about to join it. */
   | { readonly type: 'superseded'; readonly by: EnsembleId }
-  /** The peer does not vote until it knows that its ensemble was not replaced. */
-  | { readonly type: 'abstaining'; readonly blocker: VoteBlocker }
+  /** The peer does not vote, because a replica of an ensemble that a recovery has split from its own must stop first. */
+  | { readonly type: 'abstaining'; readonly rivalAt: MemberAddress | undefined }
   /** The quorum is lost, because the `missing` voters do not answer, but recovery cannot start. */
   | {
       readonly type: 'recovery-blocked'

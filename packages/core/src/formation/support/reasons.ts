@@ -11,8 +11,8 @@ import type {
   SearchObstacle,
 } from './obstacle.ts'
 
-const listUnreadyAdvice = 'let discovery also return the replicas that are not ready'
-const lostQuorumAdvice = 'if replicas are gone for good, see "Losing a quorum" in docs/discovery.md'
+const lostQuorumAdvice =
+  'if replicas are gone for good, see "Losing a quorum" in docs/deployments/volumes.md'
 
 const routineSteps: Partial<Record<Obstacle['type'], RoutineStep>> = {
   'awaiting-lookup': 'starting',
@@ -152,15 +152,9 @@ function describeRecovery(obstacle: RecoveryObstacle): string {
   switch (obstacle.type) {
     case 'superseded':
       return `ensemble ${String(obstacle.by)} has replaced this peer's: once it serves in a higher epoch, this peer sets its files aside and joins it`
-    case 'abstaining': {
-      const { blocker } = obstacle
+    case 'abstaining':
       // "Another line of it" is a related ensemble: an ancestor, or the result of another recovery.
-      const why =
-        blocker.type === 'rival-ensemble'
-          ? `${nameOf(blocker.address)} belongs to another line of it`
-          : describeBlocker(blocker)
-      return `does not vote until it knows that its ensemble was not replaced: ${why}`
-    }
+      return `does not vote until it knows that its ensemble was not replaced: ${nameOf(obstacle.rivalAt)} belongs to another line of it`
     case 'recovery-pending': {
       const time = describeDelay(obstacle.inMs)
       return obstacle.how === 'recover'
@@ -183,19 +177,17 @@ function describeBlocker(blocker: RecoveryBlocker): string {
     case 'replica-has-leader':
       return `${nameOf(blocker.address)} has a leader; if that is another ensemble, replace the replicas of the one that you do not need`
     case 'replica-has-volumes':
-      return `${nameOf(blocker.address)} does not have volumes=false; give every replica that setting, or ${lostQuorumAdvice}`
+      return `${nameOf(blocker.address)} does not have the shared storage as its ensemble; give every replica that URL, or ${lostQuorumAdvice}`
     case 'replica-closing':
       return `${nameOf(blocker.address)} is closing`
     case 'replica-disagrees':
       return `${nameOf(blocker.address)} does not find the same replicas as this peer, or is blocked; see its status`
     case 'none-listed':
-      return `discovery lists no replica; ${listUnreadyAdvice}`
+      return 'the shared storage lists no replica'
     case 'all-stores-corrupt':
       return 'the only stores with data were corrupt; restore a backup, or replace those replicas to begin without data'
     case 'static-member-list':
       return `not all members have used discovery; ${lostQuorumAdvice}`
-    case 'too-few-to-recover':
-      return `${String(blocker.found)} of ${String(blocker.needed)} replicas answer; start more, and ${listUnreadyAdvice}`
     default:
       return describeSearch(blocker)
   }

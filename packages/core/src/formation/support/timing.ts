@@ -53,7 +53,7 @@ export const freshRequestMs = 20 * probeMs.urgent
 
 /** All peers must agree for this long before a bootstrap, so that discovery can catch up with replicas that start. */
 export const agreementMs = 2 * lookupMs.searching
-/** How long a restore waits for an address that does not answer. The network of a new pod may need some seconds. */
+/** How long an empty peer may miss a living owner before it counts as cut off. The network of a new pod may need some seconds. */
 export const silentAddressMs = 10_000
 /** With a registry: how long a start waits for the first answer of an address. An open head makes it wait much longer. */
 export const firstAnswerMs = 500
@@ -121,21 +121,12 @@ export const lingerMs = fullStopMs / 2
  */
 export const successorLookups = { forMs: 4 * decideMs, maxMs: 2_000, everyMs: decideMs }
 
-// Automatic recovery without volumes.
+// Automatic recovery with a registry.
 
-/** The hold: how long the replicas must agree before an automatic recovery. It outlasts Kubernetes' DNS cache. */
+/** The hold: how long the replicas must agree before an automatic recovery. */
 export const recoveryHoldMs = 30_000
 /** The hold while the newest data is shutting down. It leaves 5 s of the default 25 s for recovery and hand-over. */
 export const closingHoldMs = 20_000
-/**
- * A peer that had a leader this recently was not away for a whole hold. The margin is for adjustments of the wall
- * clock.
- */
-export const briefStopMs = closingHoldMs - 2_000
-/** How often a peer with a leader persists the current time, to measure its downtime after a restart. */
-export const persistLeaderTimeMs = 3_000
-/** How often empty replicas persist the progress of their hold. A restart loses up to this much of it. */
-export const persistHoldMs = 1_000
 /** The hold also exceeds the longest session timeout by this margin. */
 export const sessionMarginMs = 2_000
 /**
@@ -146,8 +137,6 @@ export const takeBackMs = 2 * leaderlessMs
 /** Asserts what the rules assume of these times, unless one is defined by the other. */
 export function assertFormationTimes(): void {
   assert(lookupMs.sparing < listingMs, 'U4: an address stays listed between two lookups')
-  // oxlint-disable-next-line typescript/no-unnecessary-condition
-  assert(closingHoldMs <= recoveryHoldMs, 'F16: a brief stop is shorter than every hold')
   assert(
     closingHoldMs + agreementMs < defaultCloseMs + defaultOvertimeMs,
     'F19: the hold of a closing replica ends before its deadline',

@@ -9,23 +9,13 @@ import type { Reason } from '../../../step/reason.ts'
 import type { Registration } from '../../../step/registry.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { Zab } from '../../../zab/zab.ts'
-import { noRestore, type RestoreTerms } from '../../support/restore-terms.ts'
 import type { Claim, Claimant } from './claim.ts'
 import type { ClaimWish } from './claim-relay.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import type { HeadWatch } from '../head/head-watch.ts'
 import { isClosedMarker } from '../head/marker-access.ts'
-import {
-  closedMarkerOf,
-  isForeign,
-  loggedData,
-  originOf,
-  profileOf,
-  replacesCorrupt,
-  type OwnData,
-} from '../head/own-data.ts'
+import { isForeign, loggedData, originOf, replacesCorrupt, type OwnData } from '../head/own-data.ts'
 import { reasonOfBlocker, type ArchiveBlocker } from '../support/reasons.ts'
-import { headHoldMs } from '../support/timing.ts'
 
 interface ApplicantParts {
   readonly state: ZabState
@@ -65,27 +55,9 @@ export class Applicant {
     return Boolean(this.#parts.watch.head?.chain)
   }
 
-  /** A failed request leaves the terms as they are, since no claim follows before the head is read again. */
-  get terms(): RestoreTerms {
-    const { head, holdsClaim } = this.#parts.watch
-    if (!head?.chain || !this.#parts.options.replacesData) return noRestore
-    const enoughCount = head.isClosed ? 1 : (profileOf(head)?.replicaCount ?? Infinity)
-    return {
-      enoughCount: this.awaitsOthers ? Infinity : enoughCount,
-      isClosed: head.isClosed,
-      holdsClaim,
-    }
-  }
-
-  /**
-   * True while a closed head still needs all replicas (B9). One that discovery lists late may have better data: a restored
-   * file, or writes from a time without the archive.
-   */
-  get awaitsOthers(): boolean {
-    const { head, holdsClaim, record } = this.#parts.watch
-    const { isRegistry, replacesData } = this.#parts.options
-    if (isRegistry || !replacesData || holdsClaim || !head?.chain) return false
-    return head.isClosed && record.ownerSilentMs < headHoldMs
+  /** True if this peer has begun to restore the chain. */
+  get isRestoring(): boolean {
+    return this.hasSeenChain && this.#parts.watch.holdsClaim
   }
 
   /** True for a leader with a registry, until a read has shown that the head is not that of another service. */
@@ -167,27 +139,12 @@ export class Applicant {
    * Otherwise returns what the new ensemble must begin with.
    */
   clear(intent: Intent): Partial<Seed> | null {
-    const { state, access, watch, options, claimWish } = this.#parts
+    const { access, options, claimWish } = this.#parts
     const claimant = this.#claimantOf(intent)
-    // With a registry, only the head shows that the others are gone (U1).
-    if (options.isRegistry) {
-      const relayed = access.failure === undefined ? null : claimWish.ask(claimant)
-      return relayed ?? this.#claim({ ...claimant, mayRestore: !intent.isClosing })
-    }
-    const { data } = claimant
-    const head = access.reading?.head ?? null
-    // The head of another service is left alone, and does not keep this one from recovering.
-    const hasData = !data.isPristine && !data.isCorrupt
-    if (head !== null && hasData && isForeign(head, data, options.name)) return {}
-    if (intent.isClosing) {
-      // The last copy cannot wait for a claim. Its ensemble will, with a closed marker.
-      if (state.nowMs - watch.changedMs < headHoldMs) return null
-      const known = head ?? (data.marker && { ...data.marker, lineage: [], chain: null })
-      return known === null
-        ? {}
-        : { marker: { ...closedMarkerOf(data, known), ensembleId: intent.ensembleId } }
-    }
-    return this.#claim(claimant)
+    if (!options.isRegistry) return this.#claim(claimant)
+    // Only the head shows that the others are gone (U1).
+    const relayed = access.failure === undefined ? null : claimWish.ask(claimant)
+    return relayed ?? this.#claim({ ...claimant, mayRestore: !intent.isClosing })
   }
 
   #claim(claimant: Claimant): Seed | null {

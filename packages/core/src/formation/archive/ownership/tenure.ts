@@ -229,7 +229,7 @@ export class Tenure {
   }
 
   get #isClosing(): boolean {
-    return this.#ending.type === 'close' && this.#parts.options.closes
+    return this.#ending.type === 'close' && this.#parts.options.replacesData
   }
 
   /** Returns true if the head is from this leader. No earlier leader can change the chain after that. */
