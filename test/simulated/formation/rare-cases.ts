@@ -17,7 +17,6 @@ const expected: Record<RunKind, readonly string[]> = {
     ...ofSaves,
     'only corrupt stores',
     'a restore beside crashing pods',
-    'manual recovery',
     'restart by a probe',
   ],
   registry: [

@@ -399,7 +399,9 @@ test('F21: a stale member is not elected by one that has a later configuration, 
   await world.advance(6_000)
 
   expect(viewOf(stale).acceptedEpoch).toBe(acceptedEpoch)
-  expect(waitsIn(world)).toEqual([expect.stringContaining(`voters ${id}, ${heir.id} do not answer: start`)])
+  expect(waitsIn(world)).toEqual([
+    expect.stringContaining(`voters ${id}, ${heir.id} do not answer: start`),
+  ])
   const [own, other] = [stale, later].map((one) => one.inside.started.core.announce())
   const survivor = { ...own!, configuration: own!.configuration! }
   expect(recoveryRefusal(survivor, [[other!.address!, other!]])).toContain('has a newer log')

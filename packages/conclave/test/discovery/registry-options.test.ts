@@ -55,7 +55,7 @@ test.each([
 })
 
 test('a host with the name of a scheme is still an address', () => {
-  expect(resolve({ ensemble: 's3:7000,az:7000' }).discovery?.source.type).toBe('list')
+  expect(resolve({ ensemble: 's3:7000,az:7000?volumes=true' }).discovery?.source.type).toBe('list')
 })
 
 test('a replica publishes its interfaces without loopback and link-local ones, and bridges last', () => {

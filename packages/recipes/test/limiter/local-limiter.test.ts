@@ -130,7 +130,7 @@ test('an app without a relay refuses exact: false, and names the remedy', async 
 
   await expect(limiterOf(app, 5)).rejects.toMatchObject({
     code: 'UNIMPLEMENTED',
-    message: expect.stringContaining('pass exact: true'),
+    message: expect.stringContaining('pass exact: true') as unknown,
   })
   expect(await allowedOf(await limiterOf(app, 5, { exact: true }), 9)).toBe(5)
 })

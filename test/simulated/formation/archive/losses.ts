@@ -108,7 +108,7 @@ async function corruptAll(service: Service, run: Run): Promise<void> {
 }
 
 /**
- * All pods crash, and keep their directories, while a rollout adds new ones. One may be on a dead machine. Some
+ * B7: all pods crash, and keep their directories, while a rollout adds new ones. One may be on a dead machine. Some
  * start again before a restore, during it, or after it.
  */
 async function crashAtStart(service: Service, run: Run): Promise<void> {

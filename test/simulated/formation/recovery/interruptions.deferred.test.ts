@@ -131,5 +131,4 @@ describe('the last copy', () => {
     expect(reopeningsIn(service)).toEqual([])
     expect(service.world.warnings.get(survivor.replica)).toContain('CONCLAVE_NO_HANDOVER')
   })
-
 })

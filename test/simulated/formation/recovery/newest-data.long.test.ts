@@ -17,7 +17,6 @@ describe('a survivor that is stopped early in the hold', () => {
     return [service, survivor, corrupt]
   }
 
-
   test('F14: restarts of the corrupt replica do not delay the recovery', async () => {
     const [service, , corrupt] = await besideCorruptStore()
     await service.world.advance(20_000)

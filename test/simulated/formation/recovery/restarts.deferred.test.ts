@@ -4,15 +4,7 @@ import { Bucket } from '../archive/bucket.ts'
 import { viewOf } from '../oracle.ts'
 import { ensemblesIn, newWorld, waitsIn } from '../steps.ts'
 import { Service, type Pod } from './service.ts'
-import {
-  create,
-  deployed,
-  epochIn,
-  has,
-  loseMajority,
-  reopeningsIn,
-  three,
-} from './steps.ts'
+import { create, deployed, epochIn, has, loseMajority, reopeningsIn, three } from './steps.ts'
 
 const dayMs = 86_400_000
 
@@ -198,7 +190,10 @@ describe('two ensembles', () => {
     const isAbove = (): boolean =>
       viewOf(majority[0]!.replica).currentEpoch > viewOf(service.pods[0]!.replica).currentEpoch + 1
     for (let count = 0; count < 150 && !isAbove(); count += 1) {
-      majority.find(({ replica }) => replica.leadsIn)?.replica.inside.started.peer.handOver().catch(() => undefined)
+      majority
+        .find(({ replica }) => replica.leadsIn)
+        ?.replica.inside.started.peer.handOver()
+        .catch(() => undefined)
       await world.advance(500)
     }
     const lostEpoch = viewOf(majority[0]!.replica).currentEpoch

@@ -238,7 +238,10 @@ export const formationMutants: readonly Mutant[] = [
         to: '&& !departure.extend(nowMs)',
       },
     ],
-    found: failing('test/simulated/formation/recovery/interruptions', 'it recovers within its deadline'),
+    found: failing(
+      'test/simulated/formation/recovery/interruptions',
+      'it recovers within its deadline',
+    ),
   },
   {
     id: 'X695',

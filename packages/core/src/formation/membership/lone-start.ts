@@ -2,7 +2,8 @@
  * The start of an empty peer with a registry that finds no ensemble. It needs no agreement: every such peer claims the
  * head, and the winner begins or restores alone. search.ts has the bootstrap for other kinds of discovery.
  *
- * Invariants: U4 a peer tries every listed replica before it claims; U5 a replica that nobody can reach blocks nobody.
+ * Invariants: U4 a peer tries every listed replica before it claims; U5 a replica that nobody can reach blocks nobody;
+ * B7 neither do replicas that crash at every start; B9 one empty replica is enough to restore.
  */
 import type { Announcement } from '../../step/announcement.ts'
 import type { DiscoveredPeers, Heard } from '../discovery/discovered-peers.ts'
