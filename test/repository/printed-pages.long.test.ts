@@ -20,9 +20,7 @@ test('each page and section that the last release prints exists', () => {
   const skipped = /^\s*(\/\/|\/?\*).*|node_modules\/conclave\/\S+/gm
   const printed = [...lines.replace(skipped, '').matchAll(reference)]
 
-  expect(printed.map(([text]) => text)).toContain(
-    '"Losing a quorum" in docs/deployments/volumes.md',
-  )
+  expect(printed.map(([text]) => text)).toContain('"Losing a quorum" in docs/discovery.md')
   for (const [text, heading, path = '', anchor = heading] of printed) {
     const anchors = readText(path)
       .match(/(?<=^#+ ).+/gm)

@@ -26,7 +26,7 @@ async function standaloneDirectory(): Promise<string> {
 }
 
 test('replicas bootstrap, one leaves, and the last one is recovered after the loss of its quorum', async () => {
-  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}?volumes=true`)
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const ensemble = `${addresses.join(',')}?volumes=true`
   const json = { dir: '0', secretFile: 'secret', ensemble: { discover: ensemble, zone: 'z0' } }
   const folder = await folderWith({ secret, 'peer.json': JSON.stringify(json) })
@@ -66,7 +66,7 @@ test('replicas bootstrap, one leaves, and the last one is recovered after the lo
 })
 
 test('a replica that serves without a quorum is recovered while it runs, and its log says so', async () => {
-  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}?volumes=true`)
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const folder = await folderWith({ secret })
   const flags = [
     '--ensemble',

@@ -248,7 +248,6 @@ test('with shared storage, a peer that is closed during its recovery opens again
   const shared = { discover: pathToFileURL(await temporaryFolder()).href }
   const replicas = new Replicas()
   const { peer, options } = await loneSurvivor(thread, replicas, shared)
-  const heir = await openReplica(await replicas.next(shared))
   const session = await peer.session({ readOnly: true })
   const stopped = new Promise((resolve) => session.alive.addEventListener('abort', resolve))
   const recovering = recover({ dir: options.dir, force: true })
@@ -259,5 +258,6 @@ test('with shared storage, a peer that is closed during its recovery opens again
 
   expect(await waiting).toContain('is closed: open it again')
   expect(await peer.closed).toBeUndefined()
+  const heir = await openReplica(await replicas.next(shared))
   expect(await textAt(heir, '/a')).toBe('kept')
 })
