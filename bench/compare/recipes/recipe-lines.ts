@@ -66,6 +66,7 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
     line('app-set', 'set 100 B', 'set', many, [rate, p99]),
     line('counter', 'counter by name', 'counter', many, [rate, p99]),
     line('value-update', 'update of one value', 'value-update', many, [rate, p99]),
+    line('value-update-64', 'update of one value', 'value-update', [1, 64]),
     line('value', 'changed value is seen', 'announce', one, [p50, p99]),
   ],
   [
