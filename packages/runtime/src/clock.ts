@@ -5,6 +5,7 @@
 import { performance as realPerformance } from 'node:perf_hooks'
 import { maxClockNoiseMs } from '@conclave/core/internal'
 import { startImmediate, startTimeout } from './real-timers.ts'
+import { SharedTimers } from './shared-timers.ts'
 
 export interface Clock {
   /** Milliseconds on a monotonic clock. It may stop while the machine sleeps. */
@@ -15,11 +16,18 @@ export interface Clock {
   readonly skippedMs?: number
   /** Calls back once, after `ms` or a little later. The returned function cancels that. */
   after(ms: number, callback: () => void): CancelTimer
+  /** Like `after`, but may call back a little early, to share a wake-up of the thread. Use it through `afterAbout`. */
+  about?(ms: number, callback: () => void): CancelTimer
   /** Calls back once, in the next turn of the event loop, after the I/O that is ready by then. */
   soon(callback: () => void): void
 }
 
 export type CancelTimer = () => void
+
+/** Like `clock.after`, for a periodic check that may run about 100 ms early. */
+export function afterAbout(clock: Clock, ms: number, callback: () => void): CancelTimer {
+  return clock.about?.(ms, callback) ?? clock.after(ms, callback)
+}
 
 /**
  * Returns how long the machine was suspended. `wallAheadMs` is an earlier value of `wallMs() - nowMs()`; that offset
@@ -47,6 +55,13 @@ export function alignClock(wallAheadMs: number): void {
   if ('Bun' in globalThis) threadStartMs = Date.now() - wallAheadMs - performance.now()
 }
 
+const sharedTimers = new SharedTimers()
+
+/** Notes that this thread is awake anyway, so that the timers of `afterAbout` need not wake it again. */
+export function shareWakeUp(): void {
+  sharedTimers.onWakeUp(realPerformance.now())
+}
+
 /**
  * The clock of the machine. Its timers keep the process running until the peer is closed. Its time follows a test's fake
  * timers, so that these can drive an inline peer.
@@ -55,6 +70,8 @@ export const machineClock: Clock = {
   nowMs: () => threadStartMs + performance.now(),
   wallMs: () => Date.now(),
   after: (ms, callback) => startTimeout(globalThis, Math.min(Math.ceil(ms), maxTimerMs), callback),
+  about: (ms, callback) =>
+    sharedTimers.start(realPerformance.now(), Math.min(Math.ceil(ms), maxTimerMs), callback),
   soon: startImmediate,
 }
 

@@ -3,9 +3,11 @@ export { createAskingController, createController, onAbort } from './abort-signa
 export { outsideOfBundle } from './bundle-advice.ts'
 export { withCaller } from './caller-stack.ts'
 export {
+  afterAbout,
   alignClock,
   machineClock,
   realClock,
+  shareWakeUp,
   sleptMs,
   type Clock,
   type CancelTimer,

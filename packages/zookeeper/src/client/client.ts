@@ -18,6 +18,7 @@ import {
   parseTrouble,
   type StorageTrouble,
 } from '@conclave/core/internal'
+import { afterAbout } from '@conclave/runtime'
 import type { Long } from '../jute/long.ts'
 import { passwordBytes, type ConnectRequest, type ConnectResponse } from '../messages/connect.ts'
 import { opcodes, wireErrors, xids } from '../messages/headers.ts'
@@ -500,7 +501,8 @@ export class Client implements ConnectionListener {
   #tickLater(): void {
     if (this.#isOver) return
     const { clock } = this.#dependencies
-    this.#cancelTick = clock.after(Math.max(this.#timeoutMs / ticksPerTimeout, leastTickMs), () => {
+    const tickMs = Math.max(this.#timeoutMs / ticksPerTimeout, leastTickMs)
+    this.#cancelTick = afterAbout(clock, tickMs, () => {
       // Process pending input first. Otherwise a blocked event loop would make a responsive server look silent.
       clock.soon(() => {
         this.#onTick()

@@ -17,6 +17,7 @@ import {
   type SessionRecord,
   type Zxid,
 } from '@conclave/core/internal'
+import { afterAbout } from '@conclave/runtime'
 import type { MalformedError } from '../jute/malformed-error.ts'
 import { JuteReader } from '../jute/reader.ts'
 import {
@@ -545,7 +546,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
       if (session !== null && session.isReadOnly === status.isServing) connection.destroy()
       else if (session !== null && mustMove(connection, status)) connection.destroy()
     }
-    this.#cancelCheck = clock.after(leaderlessMs / 4, () => this.#checkLeader())
+    this.#cancelCheck = afterAbout(clock, leaderlessMs / 4, () => this.#checkLeader())
   }
 }
 

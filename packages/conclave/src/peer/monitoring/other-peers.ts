@@ -4,7 +4,7 @@
  */
 import type { Message, PeerCore, Route } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
-import type { Clock } from '@conclave/runtime'
+import { afterAbout, type Clock } from '@conclave/runtime'
 import { publicSessionId } from '../../session/local/session-results.ts'
 import type { LostSession, PeerMember, PeerReport, Restart } from '../api/peer.ts'
 
@@ -43,7 +43,7 @@ export class OtherPeers {
 
   /** Starts sending periodic reports. */
   start(transport: Transport, own: () => OwnReport): void {
-    this.#cancel = this.#clock.after(reportMs, () => {
+    this.#cancel = afterAbout(this.#clock, reportMs, () => {
       this.tell(transport, own())
       this.start(transport, own)
     })

@@ -11,7 +11,7 @@ import type {
   StorageTrouble,
 } from '@conclave/core/internal'
 import type { Call, CoordinationError } from '@conclave/core'
-import { sleptMs, type Clock } from '@conclave/runtime'
+import { shareWakeUp, sleptMs, type Clock } from '@conclave/runtime'
 import type { SaveProgress, SaveRequest } from '@conclave/zookeeper'
 import { ApplicationCallbacks } from '../../platform/application-callbacks.ts'
 import type { AppliedState } from '../../session/local/applied-state.ts'
@@ -177,6 +177,7 @@ export class ThreadHost implements SessionHost {
     this.#thread.sharedState.appSeenMs = nowMs
     this.#sessions.onTime()
     this.#onBeat()
+    shareWakeUp()
     this.#cancelPulse = this.clock.after(pulseMs, () => this.#beat())
   }
 }

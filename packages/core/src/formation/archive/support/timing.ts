@@ -60,6 +60,8 @@ export const firstAskMs = 2_000
 const calmMs = 500
 /** The same while a peer waits for a save. */
 export const busyMs = 20
+/** While none waits, the decisions may be this late, so that they share the wake-up of a heartbeat. */
+export const calmSlackMs = 100
 /** Errors and the status name the storage once a save has taken this long. It is below the 4 s of a call. */
 export const slowSaveMs = 2_000
 /** An outage begins no sooner than this after a request has last succeeded. */
