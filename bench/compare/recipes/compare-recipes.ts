@@ -74,8 +74,8 @@ async function measure(
       results.get(rival.name)?.push(line.figures.map(({ of }) => of(turns)))
     }
   }
-  const shape =
-    line.processes === 1 ? '1 caller' : `${processCount === 2 ? 2 : 3} × ${line.callers}`
+  const processes = line.processes === 1 ? 1 : processCount === 2 ? 2 : 3
+  const shape = processes * line.callers === 1 ? '1 caller' : `${processes} × ${line.callers}`
   return line.figures.map(({ suffix, unit }, index) => ({
     title: `${line.title}, ${shape}${suffix}`,
     unit,
