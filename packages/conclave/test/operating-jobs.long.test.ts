@@ -95,7 +95,7 @@ test('the dashboard has stored schedules page by page, and those that have faile
   const [, next = ''] = /href="\?([^"]*)">Next/.exec(first) ?? []
   const second = await read(pages, next.replace('&amp;', '&'))
 
-  expect(await read(pages, '')).toMatch(/Stored schedules.*30 plans.*1 failed/s)
+  expect(await read(pages, '')).toMatch(/Stored schedules.*30 schedules.*1 failed/s)
   expect(first).toMatch(/Failed.*a\/&lt;b&gt;.*Error: &lt;script&gt;.*Schedules/s)
   expect(new Set((first + second).match(/>k\d+<\/a>/g)).size).toBe(29)
   expect(await read(pages, 'plans=/shop')).toContain('There are no stored schedules at /shop')
