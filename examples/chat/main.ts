@@ -9,10 +9,8 @@ import { findFreePorts } from '../streams/free-ports.ts'
 
 const folder = await mkdtemp(join(tmpdir(), 'conclave-chat-'))
 const ports = await findFreePorts('127.0.0.1', 6)
-const ENSEMBLE = ports
-  .slice(3)
-  .map((port) => `127.0.0.1:${port}`)
-  .join()
+const addresses = ports.slice(3).map((port) => `127.0.0.1:${port}`)
+const ENSEMBLE = `${addresses.join()}?volumes=true`
 const SECRET = randomBytes(32).toString('hex')
 const replicas = new Set<ChildProcess>()
 

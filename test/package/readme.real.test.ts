@@ -84,7 +84,7 @@ test('the job runs in one terminal, once over three, and continues after the fir
 })
 
 test('with ENSEMBLE and SECRET, replicas run the job once, and continue after one has closed on SIGTERM', async () => {
-  const ENSEMBLE = (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join()
+  const ENSEMBLE = `${(await freePorts(3)).map((port) => `127.0.0.1:${port}`).join()}?volumes=true`
   const env = { ENSEMBLE, SECRET: 'only for this test', NODE_ENV: 'production' }
   const folders = await Promise.all([1, 2, 3].map(projectWithJob))
   const reports = new Reports()

@@ -37,7 +37,7 @@ export async function start(options: object): Promise<Process> {
 /** Starts replicas that find each other by their addresses, or by a folder as their bucket. */
 export async function startReplicas(count: number, bucket?: string) {
   const ports = await freePorts(count)
-  const ensemble = bucket ?? ports.map((port) => `127.0.0.1:${port}`).join()
+  const ensemble = bucket ?? `${ports.map((port) => `127.0.0.1:${port}`).join()}?volumes=true`
   const replicas = await Promise.all(
     ports.map((port) => start({ ensemble, listen: { host: '127.0.0.1', port } })),
   )

@@ -71,7 +71,7 @@ test.each([1, 3])('listed member %i waits, whichever side dials', async (newId) 
 
 test('a replica that is discovered by its address waits, and so does a client', async () => {
   const ports = await freePorts(3)
-  const ensemble = ports.map((port) => `${host}:${port}`).join()
+  const ensemble = `${ports.map((port) => `${host}:${port}`).join()}?volumes=true`
   const old = ports.map((port) => start('old', { ensemble, listen: { host, port } }))
   await untilServing(...old)
   await stop(old.slice(0, 1))

@@ -191,7 +191,7 @@ function startedReplica(
   probePort: number,
 ): ServiceProcess {
   return started(process.execPath, [program], {
-    ENSEMBLE: ports.map((port) => `127.0.0.1:${port}`).join(),
+    ENSEMBLE: `${ports.map((port) => `127.0.0.1:${port}`).join()}?volumes=true`,
     SECRET: 'a secret that only this test uses',
     DATA_DIR: temporaryFolder(),
     PROBE_PORT: String(probePort),

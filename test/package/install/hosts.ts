@@ -133,7 +133,7 @@ async function writeExample(project: Project, name: string, text: string): Promi
 async function checkHost(project: Project, name: string): Promise<void> {
   const newFolder = (): string => mkdtempSync(join(project.folder, `${name}-`))
   const ports = await freePorts(3)
-  const ENSEMBLE = ports.map((port) => `127.0.0.1:${port}`).join()
+  const ENSEMBLE = `${ports.map((port) => `127.0.0.1:${port}`).join()}?volumes=true`
   const env = { ENSEMBLE, PORT: '0' }
   const services = [1, 2].map(() =>
     collect(project.start(`${name}.mjs`, { cwd: newFolder(), env })),

@@ -16,7 +16,7 @@ const replicas = await Ensemble.start({
       ...process.env,
       DIR: dir,
       PORT: String(clientPort),
-      ENSEMBLE: options.ensemble.map(({ host, port }) => `${host}:${port}`).join(),
+      ENSEMBLE: `${options.ensemble.map(({ host, port }) => `${host}:${port}`).join()}?volumes=true`,
       SECRET: secret,
       COOKIE_SECRET: secret,
       FOLLOW_UP_MS: '1000',

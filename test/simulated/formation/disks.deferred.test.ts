@@ -1,6 +1,7 @@
 /** A replica whose disk hangs says so, and loses its vote and its traffic. One whose disk is only slow keeps both. */
 import { describe, expect, test } from 'vitest'
-import { followersIn, retire, settled, statusOf } from './steps.ts'
+import { deployed } from './registry/steps.ts'
+import { followersIn, settled, statusOf } from './steps.ts'
 import type { World } from './world.ts'
 
 const toleratedIn = ({ statuses }: World): number[] => statuses.map((one) => one.failuresTolerated)
@@ -72,12 +73,13 @@ describe('a disk that hangs', () => {
   })
 
   test('F10: a voter that leaves does not count on it', async () => {
-    const world = await settled(3)
-    const [hung, leaving] = followersIn(world)
-    world.stall(hung!, Infinity)
+    const deployment = await deployed(3)
+    const { world, pods } = deployment
+    const [, hung, leaving] = pods
+    world.stall(hung!.replica, Infinity)
     await world.advance(17_000)
 
-    await retire(world, [leaving!])
+    await deployment.retire([leaving!])
 
     const count = world.oracle.writeCount
     await world.until('a write', () => world.oracle.writeCount > count, 3_000)

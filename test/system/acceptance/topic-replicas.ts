@@ -15,7 +15,7 @@ export interface Replicas<Request> extends AsyncDisposable {
 export async function replicasOf<Request>(program: string): Promise<Replicas<Request>> {
   const file = await asOneFile(program)
   const folder = await mkdtemp(join(tmpdir(), 'conclave-'))
-  const ensemble = (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join()
+  const ensemble = `${(await freePorts(3)).map((port) => `127.0.0.1:${port}`).join()}?volumes=true`
   const started: ServiceProcess<Request>[] = []
   return {
     async start() {

@@ -176,7 +176,7 @@ describe('with closeOnSignals, a process', () => {
   })
 
   test('ends while it waits for a quorum', async () => {
-    const discovery = (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join()
+    const discovery = `${(await freePorts(3)).map((port) => `127.0.0.1:${port}`).join()}?volumes=true`
     const service = await started('plain', 'joining', discovery)
     await sleep(1_500)
     service.signal('SIGTERM')

@@ -117,7 +117,7 @@ export const formationMutants: readonly Mutant[] = [
         to: 'const mayShrink = shrink && staying.length > 9',
       },
     ],
-    found: failing('test/simulated/formation/votes', 'two of three are evicted together'),
+    found: failing('packages/core/test/formation/policy', 'shrinks after a moment'),
   },
   {
     id: 'X241',
