@@ -1,7 +1,8 @@
 /** More reads of a map at once than it has in flight. Times are virtual. */
 import type { UnorderedReads } from '@conclave/core/internal'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { SharedMap } from '../../src/map/shared-map.ts'
 import { memberOf } from '../members-of.ts'
 
 const keys = Array.from({ length: 2_000 }, (_, at) => `k${at}`)
@@ -76,4 +77,58 @@ test('a burst of reads gets all values of a direct map from another process', as
   await Promise.all(keys.map((key) => writer!.set(key, key)))
 
   expect(await Promise.all(keys.map((key) => reader!.get(key)))).toEqual(keys)
+})
+
+test('a burst of reads of a direct map begins a few at a time', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await memberOf(group)).app.map('m', { direct: true })
+  using indexReads = vi.spyOn(SharedMap.prototype, 'get')
+
+  const reads = Array.from({ length: 2_000 }, (_, at) => map.has(`k${at}`))
+
+  expect(indexReads).toHaveBeenCalledTimes(512)
+  expect(await Promise.all(reads)).not.toContain(true)
+})
+
+test.each(['set', 'delete', 'clear'] as const)(
+  'a read of a direct map that is held back does not see a later %s',
+  async (write) => {
+    await using group = await ensemble({ peers: 1 })
+    const map = (await memberOf(group)).app.map('m', { direct: true })
+    await map.set('a', 'old')
+    const get = Reflect.get(SharedMap.prototype, 'get')
+    using indexReads = vi.spyOn(SharedMap.prototype, 'get').mockImplementation(function (
+      this: SharedMap,
+      key,
+    ) {
+      return key === 'a' ? get.call(this, key) : group.clock.sleep(200)
+    })
+    const others = Array.from({ length: 600 }, (_, at) => map.get(`k${at}`))
+
+    const reads = [map.get('a'), map.get('a')]
+    await {
+      set: () => map.set('a', 'new'),
+      delete: () => map.delete('a'),
+      clear: () => map.clear(),
+    }[write]()
+
+    expect(await Promise.all(reads)).toEqual(['old', 'old'])
+    await Promise.all(others)
+    expect(indexReads).toHaveBeenCalledTimes(602)
+  },
+)
+
+test('a burst of reads of a direct map is not held back behind reads that get no answer', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await memberOf(group)).app.map('m', { direct: true })
+  using indexReads = vi.spyOn(SharedMap.prototype, 'get').mockImplementation(async () => {
+    await group.clock.sleep(4_000)
+    throw new Error('no answer')
+  })
+  const beganMs = group.clock.now()
+
+  await Promise.allSettled(Array.from({ length: 2_000 }, (_, at) => map.get(`k${at}`)))
+
+  expect(group.clock.now() - beganMs).toBeLessThan(5_000)
+  expect(indexReads).toHaveBeenCalledTimes(2_000)
 })

@@ -96,19 +96,20 @@ export class DirectMap<T = unknown> {
   }
 
   /** Returns true if `get` would return a value. It fetches the value to know that. */
-  async has(key: string, options?: ReadOptions): Promise<boolean> {
-    return (await this.#read(key, options, () => true)) ?? false
+  has(key: string, options?: ReadOptions): Promise<boolean> {
+    return this.#read(key, options, Boolean).then(Boolean)
   }
 
   /** Returns the time until the key expires, in ms: `Infinity` if it never does, `undefined` if `get` finds no value. */
   async ttl(key: string, options?: ReadOptions): Promise<number | undefined> {
+    // Both reads of the index begin together.
     const [isHit, ttlMs] = await Promise.all([
-      this.has(key, options),
+      this.#readNow(key, options, Boolean),
       this.#awaitsDeletion(key)
         ? undefined
         : this.#index.ttl(key, options).catch((error: unknown) => this.#throwUnlessMiss(error)),
     ])
-    return isHit ? ttlMs : undefined
+    return isHit === true ? ttlMs : undefined
   }
 
   /**
@@ -132,6 +133,7 @@ export class DirectMap<T = unknown> {
    */
   async set(key: string, value: T, options?: MapWriteOptions): Promise<void> {
     checkKey(key, `map ${this.#name}`)
+    this.#maps.reads.beginReadsOf(key)
     const values = this.#values
     const deadlineMs = this.#maps.deadlineOf(options)
     let held: Held
@@ -170,6 +172,7 @@ export class DirectMap<T = unknown> {
   }
 
   async #delete(key: string, call: Call | undefined): Promise<boolean> {
+    this.#maps.reads.beginReadsOf(key)
     const values = this.#values
     const before = values.peek(key)
     const wasPresent = await this.#index.delete(key, call)
@@ -206,6 +209,7 @@ export class DirectMap<T = unknown> {
   }
 
   async #clear(call: PrefixOptions | undefined): Promise<void> {
+    this.#maps.reads.beginAll()
     const values = this.#values
     const before = values.list(typeof call?.prefix === 'string' ? call.prefix : '')
     await this.#index.clear(call)
@@ -237,7 +241,20 @@ export class DirectMap<T = unknown> {
   }
 
   /** Calls `use` with the latest value, before anything can free it. Returns `undefined` for a miss. */
-  async #read<Result>(
+  #read<Result>(
+    key: string,
+    options: ReadOptions | undefined,
+    use: (held: Held) => Result,
+  ): Promise<Result | undefined> {
+    const { reads } = this.#maps
+    // A read with limits of its own needs their timers from now on.
+    if (!reads.isBusy || options !== undefined) return this.#readNow(key, options, use)
+    return new Promise((resolve) =>
+      reads.hold(key, () => resolve(this.#readNow(key, undefined, use))),
+    )
+  }
+
+  async #readNow<Result>(
     key: string,
     options: ReadOptions | undefined,
     use: (held: Held) => Result,
@@ -248,15 +265,22 @@ export class DirectMap<T = unknown> {
       checkRead(key, options, `map ${this.#name}`)
       return undefined
     }
-    let id: string | undefined
+    const { reads } = this.#maps
+    reads.onBegun()
     try {
-      // No promise in between: a later write of the same batch must not drop the value first.
-      id = await this.#index.get(key, options)
-    } catch (error) {
-      this.#throwUnlessMiss(error)
-      return undefined
+      let id: string | undefined
+      try {
+        // No promise in between: a later write of the same batch must not drop the value first.
+        id = await this.#index.get(key, options)
+      } catch (error) {
+        this.#throwUnlessMiss(error)
+        return undefined
+      }
+      const result = this.#use(key, id, before, use, options?.signal, deadlineMs)
+      return result instanceof Promise ? await result : result
+    } finally {
+      reads.onEnded()
     }
-    return this.#use(key, id, before, use, options?.signal, deadlineMs)
   }
 
   /** The rest of a read, which has found this id. `before` is what this process had for the key when the read began. */
@@ -318,6 +342,7 @@ export class DirectMap<T = unknown> {
     try {
       // A waiter that finds the id before it can fetch the value would load again.
       await this.#maps.reachable(undefined, Infinity)
+      this.#maps.reads.beginReadsOf(call.key)
       return (isStored = await index.fill(call, token, index.encode(call.key, held.id)))
     } finally {
       release()

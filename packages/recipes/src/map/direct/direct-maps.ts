@@ -12,6 +12,7 @@ import { Fetcher } from './fetcher.ts'
 import { HeldValues } from './held-values.ts'
 import { Holders, type DirectMapsHost, type Wanted } from './holders.ts'
 import { Invalidations } from './invalidations.ts'
+import { ReadBacklog } from './read-backlog.ts'
 
 /** An app uses at most this many maps at a time. Beyond it, the values of the one that was used least recently are dropped. */
 const maxMapCount = 1_000
@@ -39,6 +40,7 @@ class Fetch {
 
 export class DirectMaps {
   readonly invalidations: Invalidations
+  readonly reads: ReadBacklog
   readonly #host: DirectMapsHost
   readonly #router: DirectRouter
   readonly #byName = new LRUCache<string, HeldValues>({ max: maxMapCount })
@@ -53,6 +55,7 @@ export class DirectMaps {
     this.#host = host
     this.#router = router
     this.invalidations = new Invalidations(host)
+    this.reads = new ReadBacklog(host.clock)
     const find = ([map, key, id]: Wanted) => this.#byName.get(map)?.find(key, id)?.bytes
     this.#holders = new Holders(host, router, find)
     this.#fetcher = new Fetcher(this.#holders)
