@@ -296,3 +296,13 @@ describe('frames', () => {
     )
   })
 })
+
+test('a frame with one large field takes little more memory than its size', () => {
+  const writer = new JuteWriter()
+  writer.begin()
+  writer.buffer(new Uint8Array(1_000_000))
+  writer.int(7)
+  writer.end()
+
+  expect(writer.take().buffer.byteLength).toBeLessThan(1_010_000)
+})

@@ -9,6 +9,8 @@ import { assert } from '@conclave/core/internal'
 import type { Long } from './long.ts'
 
 const slabBytes = 64 * 1024
+/** Room after a large field, so that the rest of its frame needs no further copy. */
+const tailBytes = 1_024
 const span = 2 ** 32
 /** Short ASCII strings are written faster by a loop here than by a call of `Buffer.write`. */
 const maxShortString = 48
@@ -156,8 +158,8 @@ export class JuteWriter {
   reserve(count: number): void {
     if (count <= this.#slab.length - this.#position) return
     const pending = this.#position - this.#start
-    const needed = pending + count
-    const slab = Buffer.allocUnsafeSlow(Math.max(needed * 2, this.#slabBytes))
+    // Only what is pending doubles. Room for a second large field would mostly stay unused.
+    const slab = Buffer.allocUnsafeSlow(Math.max(2 * pending + count + tailBytes, this.#slabBytes))
     slab.set(this.#slab.subarray(this.#start, this.#position))
     if (this.#frame !== noFrame) this.#frame -= this.#start
     this.#slab = slab

@@ -16,6 +16,7 @@ import {
   type Zxid,
 } from '@conclave/core/internal'
 import type { Call, ReadResult, Stat, TransactionResult } from '@conclave/core'
+import { freeBuffer } from '@conclave/runtime'
 import {
   batchRequest,
   childrenRequest,
@@ -38,6 +39,9 @@ import type { CallAnswers } from '../session-backend.ts'
 import type { RemoteCalls, Reply } from './remote-calls.ts'
 import { noAnswer, readRefusal, writeRefusal } from './remote-errors.ts'
 import { RemainingTime } from './remaining-time.ts'
+
+/** From this size on, a batch's buffer is freed with its answer. Under load, those would be a fifth of the thread's dead buffers. */
+const minFreedBytes = 8 * 1024
 
 type Write = Exclude<TreeRequest, { readonly type: 'close-session' }>
 type Request<Type> = Extract<TreeRequest, { readonly type: Type }>
@@ -82,6 +86,9 @@ export class RemoteWrites {
     const frame = batchRequest(this.#chroot.whole(path), data, acl)
     const results = await this.#sendOrThrow(frame, request, call)
     if (results === undefined) throw noAnswer('lost', describeWrite(request), true, path)
+    // The data is the session's own copy, and only its frame was sent. A smaller one shares a slab.
+    if (data.length >= minFreedBytes && data.length === data.buffer.byteLength)
+      freeBuffer(data.buffer)
     return results
   }
 
