@@ -3,12 +3,12 @@ import { expect, test } from 'vitest'
 import { readCode, readText } from '../support/source-files.ts'
 
 test.each([
-  ['frameworks/adapters', 'peer'],
-  ['frameworks/node-cron', 'node-cron'],
-  ['frameworks/nestjs', 'nest'],
-  ['frameworks/fastify', 'fastify'],
-])('%s.md begins with examples/adapters/%s.ts', (page, name) => {
-  expect(readCode(`docs/${page}.md`, 'ts')[0]).toBe(readText(`examples/adapters/${name}.ts`))
+  ['frameworks/adapters', 0, 'peer'],
+  ['frameworks/adapters', 1, 'node-cron'],
+  ['frameworks/nestjs', 0, 'nest'],
+  ['frameworks/fastify', 0, 'fastify'],
+])('in %s.md, example %i is examples/adapters/%s.ts', (page, at, name) => {
+  expect(readCode(`docs/${page}.md`, 'ts')[at]).toBe(readText(`examples/adapters/${name}.ts`))
 })
 
 test('the examples for Next.js are those of examples/next', () => {

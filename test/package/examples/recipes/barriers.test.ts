@@ -1,4 +1,4 @@
-/** The example of docs/recipes/barriers.md. */
+/** The example of docs/recipes/members.md. */
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'

@@ -17,7 +17,7 @@ test('every example in the guides is run by a test', () => {
   const ofRecipes =
     /^README|^docs\/(recipes\/|frameworks\/|zookeeper\/sessions|security|start\/coming-from)/
   // Other tests read these pages.
-  const elsewhere = /\/(fencing|testing|adapters|socket-io)\.md$/
+  const elsewhere = /\/(fencing|testing|socket-io)\.md$/
   const pages = files.filter((path) => ofRecipes.test(path) && !elsewhere.test(path))
   const examples = pages.flatMap((path) =>
     [...readText(path).matchAll(/^```ts\n(.*?)^```/gms)].map(([, code = '']) => ({ path, code })),

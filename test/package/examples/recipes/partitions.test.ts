@@ -1,4 +1,4 @@
-/** The examples of docs/recipes/partitions.md. */
+/** The examples of docs/recipes/leader.md. */
 import { join, type App, type PartitionOwner } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
