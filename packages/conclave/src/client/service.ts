@@ -66,7 +66,7 @@ export class Service implements FoundService, Pick<Host, 'identity' | 'relayAcce
     return serviceRelayAccess(this.#options, this.#known)
   }
 
-  connect(options: ConnectOptions = {}): Promise<Session> {
+  async connect(options: ConnectOptions = {}): Promise<Session> {
     const { discovery, limits, onWait, call } = this.#options
     const completed = {
       ...options,
@@ -75,7 +75,8 @@ export class Service implements FoundService, Pick<Host, 'identity' | 'relayAcce
       onWait: options.onWait ?? onWait ?? undefined,
       maxFrameBytes: options.maxFrameBytes ?? clientLimitsOf(limits).maxFrameBytes,
     }
-    return openRemoteSession(labelOf(discovery.source), completed, { finder: this })
+    const session = await openRemoteSession(labelOf(discovery.source), completed, { finder: this })
+    return Object.assign(session, { claimWork: (what: string) => this.route.claimWork(what) })
   }
 
   find(

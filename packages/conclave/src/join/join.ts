@@ -33,6 +33,7 @@ import {
   type ServiceOptions,
 } from '../client/client-options.ts'
 import type { Service } from '../client/service.ts'
+import { SourceRoute } from '../client/source-route.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
 import { hostOf, type Host } from '../peer/host.ts'
@@ -236,7 +237,10 @@ function joinWith(
     )
   }
   const reached = typeof source === 'string' ? source : host
-  return joinThrough(open, path, options, call, {
+  const client = typeof source === 'function' ? new SourceRoute() : undefined
+  const openOnRoute: Opener = client ? async (given) => client.follow(await open(given)) : open
+  return joinThrough(openOnRoute, path, options, call, {
+    ...(client && { client }),
     peer,
     owned,
     source: host?.identity ?? source,

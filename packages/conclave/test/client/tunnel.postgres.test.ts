@@ -7,7 +7,7 @@ import { join as joinPath } from 'node:path'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { startPostgres } from '../../../../test/support/postgres/postgres-server.ts'
 import { freePorts } from '../../../../test/support/processes/free-ports.ts'
-import { join } from '../../src/recipes.ts'
+import { connectToService, Election, join, Partitioner, Schedule } from '../../src/recipes.ts'
 import { newOwner, urlOf } from '../archive/postgres/databases.ts'
 import { authority, certificate } from '../certificates.ts'
 
@@ -39,7 +39,7 @@ async function newService(protection: object = { secret }) {
     onTestFinished(() => app.close())
     return app
   }
-  return { addReplica, addClient }
+  return { addReplica, addClient, url }
 }
 
 async function forward(from: number, to: number): Promise<void> {
@@ -106,6 +106,50 @@ test('a client of another site takes no work through the database', async () => 
   expect(await app.queue('sums').run(1)).toBe(2)
 })
 
+test('a plain session of another site takes no work either, nor does an app on it', async () => {
+  const { addReplica, url } = await newService()
+  await addReplica()
+  const open = () => connectToService({ ensemble: url, secret })
+  await using session = await open()
+  await using app = await join(open, '/shop', { onError: () => undefined })
+  const [run, signal] = [(): Promise<void> => Promise.resolve(), AbortSignal.timeout(5_000)]
+  const refusal = /is refused, .* add conclave.site=shop to its URL/
+
+  expect(() => app.queue('mails').work(run)).toThrow(refusal)
+  await expect(new Election(session, '/a').campaign()).rejects.toThrow(refusal)
+  await expect(new Schedule(session, '/b', '@daily').run(run, signal)).rejects.toThrow(refusal)
+  await expect(new Partitioner(session, '/c', { count: 1 }).run(run, signal)).rejects.toThrow(
+    refusal,
+  )
+  expect(await app.counter('orders').add(1)).toBe(1)
+})
+
+test('a client without a secret is told that the route through the database needs one', async () => {
+  const { addReplica, url } = await newService()
+  await addReplica()
+  const wanted = /has no secret, so it cannot connect through the database/
+
+  const start = (options: object) => join({ ensemble: url, replica: false }, '/shop', options)
+
+  expect(await reasonOf(start, wanted)).toMatch(wanted)
+})
+
+test('U24: a stopped service is started by any site, but by no laptop and no preview', async () => {
+  const { addReplica } = await newService()
+  const { app } = await addReplica()
+  await app.counter('orders').add(1)
+  await app.close()
+  const [ofLaptop, ofPreview] = [/does not start that service.*site=shop/, /is the preview/]
+
+  expect(await reasonOf((options) => addReplica('', options), ofLaptop)).toMatch(ofLaptop)
+  vi.stubEnv('HEROKU_PR_NUMBER', '7')
+  const reason = await reasonOf((options) => addReplica('shop', options), ofPreview)
+  vi.unstubAllEnvs()
+
+  expect(reason).toMatch(ofPreview)
+  expect(await (await addReplica('elsewhere')).app.counter('orders').add(1)).toBe(2)
+})
+
 test('a client that takes work before it connects is not admitted, and says why', async () => {
   const { addReplica, addClient } = await newService()
   await addReplica()
@@ -123,7 +167,7 @@ test('a client that takes work before it connects is not admitted, and says why'
 
 test.each([
   ['another site', 'laptop', /at the site laptop.*add conclave.site=shop/],
-  ['no site', '', /runs on no known platform, so add the same conclave.site=NAME/],
+  ['no site', '', /runs on no known platform.*add conclave.site=shop/],
 ])('a replica of %s waits, and names the setting', async (_, site, wanted) => {
   const { addReplica } = await newService()
   const { app } = await addReplica()

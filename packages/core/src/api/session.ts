@@ -307,6 +307,8 @@ export interface Session extends AsyncDisposable {
   readonly commonVersion?: number | undefined
   /** @internal Asks a remote server for `commonVersion` now, and not at the next heartbeat. Returns `undefined` for a local session. */
   learnCommonVersion?(): Promise<void> | undefined
+  /** @internal Set for a client of a service. Throws `CONFIG_MISMATCH` if it may not take work on its route. */
+  claimWork?(what: string): void
   /**
    * @internal Marks the session as used by a running callback, until the returned function is called. Meanwhile the
    * peer's `close()` aborts `certain()`, but does not end the session.

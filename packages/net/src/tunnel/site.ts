@@ -45,7 +45,7 @@ export function describeOtherSite(own: Site, theirs: Site): string {
   )
   const remedy =
     theirs.name === ''
-      ? 'add the same conclave.site=NAME to its URL and to that of the replicas'
+      ? 'stop the replicas, and add the same conclave.site=NAME to their URL and to that of this process'
       : `add conclave.site=${theirs.name} to its URL`
   return `this process runs ${one}, and the service ${other}, so it may be neither a replica nor a worker through the database. If it does belong to the service, ${remedy}`
 }

@@ -51,6 +51,7 @@ export class Election {
     const { what } = this.#request
     const { session, clock } = this.#queue
     checkCallOptions(call)
+    session.claimWork?.(what)
     if (this.#isCampaigning) {
       const message = `${what}: this candidate campaigns already; create another Election for another one`
       throw new CoordinationError('BAD_ARGUMENT', message)

@@ -120,6 +120,7 @@ export class Partitioner<Partition extends number | string = number> {
     signal: AbortSignal,
   ): Promise<void> {
     checkFunction(work, `the partitioner ${this.#paths.root}`)
+    this.#session.claimWork?.(`the partitioner ${this.#paths.root}`)
     if (this.#member !== undefined) {
       const message = `the partitioner ${this.#paths.root} runs already: create another one for another function`
       throw new CoordinationError('BAD_ARGUMENT', message)

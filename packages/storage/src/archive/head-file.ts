@@ -81,7 +81,8 @@ function isPairing(pairing: unknown): boolean {
 
 function isProfile(profile: unknown): boolean {
   if (!isRecord(profile)) return false
-  const { epoch, replicaCount, holdMs = 0, graceMs = 0, fingerprints, members = [] } = profile
+  const { epoch, replicaCount, holdMs = 0, graceMs = 0, fingerprints, members = [], site } = profile
+  if (site !== undefined && !(isRecord(site) && typeof site['name'] === 'string')) return false
   if (!Array.isArray(members) || !members.every(isRegistration)) return false
   return (
     [epoch, replicaCount, holdMs, graceMs].every(Number.isSafeInteger) &&

@@ -1,5 +1,5 @@
 /** Gives a replica whose ensemble is in a database its tunnel through that database. */
-import type { FormationOptions } from '@conclave/core/internal'
+import type { ArchiveOptions, FormationOptions } from '@conclave/core/internal'
 import { Tunnel } from '@conclave/net'
 import { machineClock } from '@conclave/runtime'
 import type { ObjectStore } from '@conclave/storage'
@@ -12,6 +12,7 @@ import type { Warn } from '../driver/formation-work.ts'
 export interface PeerTunnel {
   /** Whether the core may dial through it. A replica without a site only accepts scripts and the command line. */
   readonly use: FormationOptions['tunnel']
+  readonly site?: ArchiveOptions['site']
   readonly open?: (directoryId: string) => Tunnel
 }
 
@@ -25,11 +26,13 @@ export function peerTunnelOf(
   const { network } = options
   const database = databaseOf(options)
   if (!database || !network || !(objects instanceof PostgresObjectStore)) return { use: undefined }
-  if (!protectsTunnel(network))
-    return { use: { advice: `${ifIsolated} give all of them a secret` } }
   const site = siteOf(database)
-  const advice = `${ifIsolated} this process runs on no known platform, so add the same conclave.site=NAME to the URL of each, but not on a laptop`
+  const recorded = { name: site.name, isPreview: site.preview !== '' }
+  if (!protectsTunnel(network))
+    return { use: { advice: `${ifIsolated} give all of them a secret` }, site: recorded }
+  const advice = `${ifIsolated} this process runs on no known platform, or with NODE_ENV=development or test. So give it the service's conclave.site in its URL, but not on a laptop. If the service has none, stop all replicas, and give each the same conclave.site=NAME`
   return {
+    site: recorded,
     use: site.name === '' ? { advice } : 'open',
     open: (directoryId) =>
       new Tunnel({

@@ -8,6 +8,17 @@ export interface Difference {
   readonly adoption: string
 }
 
+/** A replica that runs where the service does not. `site` is that of the service. */
+export type Stranger =
+  | { readonly type: 'preview' }
+  | { readonly type: 'no-site'; readonly site: string }
+
+export function describeStranger(stranger: Stranger, label: string): string {
+  if (stranger.type === 'preview')
+    return `this process is the preview of a pull request, so it does not start the service in ${label}. Give each preview its own database, or its own conclave.prefix`
+  return `the service in ${label} belongs to the site ${stranger.site}, and this process runs on no known platform, so it does not start that service. If it does belong there, add conclave.site=${stranger.site} to its URL`
+}
+
 export function describeDifference(
   { hasOtherSecret, schemas, adoption }: Difference,
   label: string,

@@ -91,6 +91,7 @@ export class Schedule {
    */
   async run(fn: JobFunction, signal: AbortSignal): Promise<never> {
     checkFunction(fn, 'a job')
+    this.#session.claimWork?.('a job')
     const { runner, onError } = this.#job
     const loop = new JobLoop(this.#job)
     const ended = new AbortController()

@@ -8,13 +8,18 @@
  * Invariants: B3 a head is claimed only if it is missing or closed, or has not changed for the hold, and its sessions have expired
  * or are kept (U15); B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store;
  * B11 a drill never claims; U16 a head that a database has
- * lost or inherited is claimed only after a living owner would have written it; B10, U22 only the service's own replicas claim it.
+ * lost or inherited is claimed only after a living owner would have written it; B10, U22, U24 only the service's own replicas claim it.
  */
 import type { EnsembleId } from '../../../ids.ts'
 import type { Random } from '../../../random.ts'
 import type { ArchiveOptions, Head, Seed } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
-import { adoptionOf, differenceWithData, lacksSecretOf } from '../../identity/identity.ts'
+import {
+  adoptionOf,
+  differenceWithData,
+  lacksSecretOf,
+  strangerAt,
+} from '../../identity/identity.ts'
 import { recoveredIdOf } from '../../recovery/epochs.ts'
 import { sessionMarginMs } from '../../support/timing.ts'
 import type { HeadAccess } from '../head/head-access.ts'
@@ -146,6 +151,8 @@ export class Claim {
     if (moveBlocker !== null) return moveBlocker
     const difference = head && differenceWithData(head, options, data)
     if (difference !== null) return { type: 'differs', difference }
+    const stranger = reading.head && strangerAt(reading, options, data)
+    if (stranger !== null) return { type: 'stranger', stranger }
     if (!head?.chain && !mayStartEmpty) return { type: 'nothing-to-restore' }
     if (head === null) return watch.missingMs < this.#doubtMsOf(data) ? { type: 'empty' } : null
     if (reading.withheld?.isServed === true)

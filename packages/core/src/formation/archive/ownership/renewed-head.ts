@@ -56,6 +56,7 @@ export function renewedHead(
     route: options.route,
     ...(options.isRegistry && { leader: state.options.formation?.directoryId }),
     ...(options.isDatabase && { origin: options.origin }),
+    site: options.site,
     members: state.options.formation && roster.members,
     renewedAtMs: Math.floor(wallMs()),
     savedUpToMs: Math.floor(savedUpToMs),

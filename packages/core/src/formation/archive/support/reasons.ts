@@ -4,7 +4,9 @@ import {
   describeCopy,
   describeDifference,
   describeMove,
+  describeStranger,
   type Difference,
+  type Stranger,
 } from '../../support/identity-reasons.ts'
 
 export type ArchiveBlocker =
@@ -15,6 +17,7 @@ export type ArchiveBlocker =
   | { readonly type: 'empty' | 'inherited' }
   | { readonly type: 'copied'; readonly adoption: string }
   | { readonly type: 'differs'; readonly difference: Difference }
+  | { readonly type: 'stranger'; readonly stranger: Stranger }
   | { readonly type: 'no-replacement' | 'drill' }
   | { readonly type: 'leader-stopped' | 'stray' | 'unreached' }
   | { readonly type: 'moved'; readonly to: string }
@@ -69,6 +72,8 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return describeCopy(label, blocker.adoption)
     case 'differs':
       return describeDifference(blocker.difference, label)
+    case 'stranger':
+      return describeStranger(blocker.stranger, label)
     case 'moved':
       return describeMove(label, blocker.to)
     case 'incomplete':
