@@ -108,7 +108,7 @@ limits, timing, ZooKeeper's port, sessions and backups, and the flags of the com
       Peers: {
         OpenOptions: 'For `join()`, `open()` and `share()` of a peer with an id.',
         ReplicaOptions:
-          'For `open()` and `share()` of [identical replicas](discovery.md). Includes the other options of [`OpenOptions`](#openoptions).',
+          'For `open()` and `share()` of [identical replicas](production/deploying.md). Includes the other options of [`OpenOptions`](#openoptions).',
         EnsembleDiscovery: 'The option `ensemble` of identical replicas.',
         LinkTlsOptions: 'The option `tls` of a peer.',
         TlsCredentials: 'A certificate and its key, as PEM.',
@@ -297,6 +297,26 @@ function nestedIn(node: ts.Node): readonly ts.TypeElement[] {
   return node.getChildren().flatMap(nestedIn)
 }
 
+/** The defaults that `conventions` states for all options. */
+const usualDefault = /^Default: (none|false|no (limit|TLS|SASL|groups|port|such port))\.$/
+const conventions =
+  'An option that names no default is off, unset or unlimited. One that names no type is a number: of milliseconds if its name ends with `Ms`, and of bytes if it ends with `Bytes`. The type `Bytes` is `Uint8Array | string`.'
+
+/** Returns the meaning of an option without the unit that its name already gives. */
+function withoutUnit(name: string, meaning: string): string {
+  if (name.endsWith('Ms')) return meaning.replace(/,? in ms\b/, '')
+  return name.endsWith('Bytes') ? meaning.replace(/,? in bytes\b/, '') : meaning
+}
+
+/** Options whose comments say in other words what that of another type says. */
+const describedBy: Readonly<Record<string, string>> = {
+  'OpenOptions.onWait': 'AppOptions',
+  'WaitOptions.onWait': 'AppOptions',
+  'OpeningOptions.onWait': 'AppOptions',
+  'OpeningOptions.sessionTimeoutMs': 'AppOptions',
+  'RestoreOptions.minToken': 'OpenOptions',
+}
+
 /** The type under which each text of an option first appears. */
 const firstOwners = new Map<string, string>()
 
@@ -316,9 +336,10 @@ function linesOf(owner: string, member: ts.TypeElement, prefix = ''): string[] {
   const type = textOf(member.type)
   const target = type.match(/\w+/g)?.find((word) => listed.has(word))
   const shownType = target === undefined ? `\`${type}\`` : linkTo(target, type)
-  const absence = isOptional ? sentence.trim().replace('Default: none.', '') : '**Required.**'
-  const line = `- **\`${name}\`**: ${shownType}. ${meaning} ${absence}`.trim()
-  const first = firstOwners.get(line)
+  const absence = isOptional ? sentence.trim().replace(usualDefault, '') : '**Required.**'
+  const typed = type === 'number' ? '' : ` ${shownType}.`
+  const line = `- **\`${name}\`**:${typed} ${withoutUnit(name, meaning)} ${absence}`.trim()
+  const first = describedBy[`${owner}.${name}`] ?? firstOwners.get(line)
   if (first !== undefined) return [`- **\`${name}\`**: as in ${linkTo(first)}.`]
   firstOwners.set(line, owner)
   const fieldPrefix = `${name}${type.endsWith('[]') ? '[]' : ''}.`
@@ -357,7 +378,7 @@ function render({ file, title, preface, chapters }: Page): string {
     `# ${title}`,
     '<!-- Generated from doc comments by `npm run api`. Edit the comments, not this page. -->',
     preface,
-    'An option that names no default has none. `Bytes` is `Uint8Array | string`.',
+    conventions,
     Object.keys(chapters)
       .map((chapter) => `- [${chapter}](#${anchorOf(chapter)})`)
       .join('\n'),
