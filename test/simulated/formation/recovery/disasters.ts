@@ -79,11 +79,12 @@ export class Run {
     const [world, service] = [this.#world, this.#service]
     this.#isCalm = true
     if (world.pick([true, false])) await this.bringBack()
-    // Corrupt stores without any intact one wait for an operator, who replaces their pods.
-    if (!service.running.some(hasIntactData)) {
-      for (const pod of service.running.filter((one) => !isBackedUp(one)))
-        if (factsOf(pod).hasData || factsOf(pod).isDamaged === true || pod.disk.hasSetCorruptAside)
-          service.lose(pod)
+    // Corrupt stores wait for an operator unless the bucket or an intact store has their ensemble. The operator replaces their pods.
+    const intactIds = service.running.filter(hasIntactData).map((one) => factsOf(one).ensembleId)
+    for (const pod of service.running.filter((one) => !isBackedUp(one))) {
+      const { ensembleId, hasData, isDamaged } = factsOf(pod)
+      const isCorrupt = hasData || isDamaged === true || pod.disk.hasSetCorruptAside
+      if (isCorrupt && !intactIds.includes(ensembleId)) service.lose(pod)
     }
     for (const pod of [...service.stopped, ...service.running.slice(maxPods)]) service.lose(pod)
     await this.replace()
@@ -306,6 +307,9 @@ export class Run {
   /** Disks hang or are slow, and a pod may be replaced meanwhile. Only a disk that hangs may cost a pod its traffic. */
   async #stallDisks(): Promise<void> {
     const [world, service] = [this.#world, this.#service]
+    const serving: Pod[] = []
+    for (const pod of service.running)
+      if (pod.replica.isRunning && (await world.isInService(pod.replica))) serving.push(pod)
     const stalled = new Map(
       this.#victims().map((pod) => [pod, world.pick([Infinity, Infinity, 1_000, 6_000])]),
     )
@@ -313,10 +317,9 @@ export class Run {
       world.stall(replica, syncMs)
       await world.advance(world.pick([0, 0, 4_000]))
     }
-    const pods = service.running
     for (let count = world.random.integer(8, 25); count > 0; count -= 1) {
       await world.advance(1_000)
-      for (const pod of pods.filter(({ replica }) => replica.isRunning)) {
+      for (const pod of serving.filter(({ replica }) => replica.isRunning)) {
         if (await world.isInService(pod.replica)) continue
         if (stalled.get(pod) !== Infinity)
           throw new Error(`F20: port ${pod.port} is out of service`)
