@@ -1,5 +1,5 @@
 # Runs `conclave serve`, or with the command `node service.mjs` a service that embeds a peer. Build it in a project that
-# has these files, and has installed Conclave from a tarball in its folder. See docs/production/docker.md.
+# has these files, and has installed Conclave from a tarball in its folder. See docs/production/kubernetes.md.
 # For a bucket at s3://, the project also needs the package @aws-sdk/client-s3, and for postgres:// the package pg.
 FROM node:26-slim
 # Process 1 ignores a signal that comes before it has a listener. Behind an init, such a signal ends the start.
