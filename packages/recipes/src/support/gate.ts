@@ -2,7 +2,7 @@
  * Limits how many tasks run at a time, such as the in-flight requests of topics, maps and limiters, so that lock and session
  * requests never queue behind many of them.
  */
-import { TransientMap } from '@conclave/core/internal'
+import { TransientMap, TransientSet } from '@conclave/core/internal'
 import { listen, type Abortable } from './abort-signals.ts'
 
 /** Frees a place at a gate. Idempotent. */
@@ -14,7 +14,7 @@ export class Gate {
   readonly #onIdle: (() => void) | undefined
   #used = 0
   /** Needs no limit: each topic, table and subscriber has at most one waiter, and `Admission` limits the calls. */
-  readonly #waiting = new Set<{ readonly weight: number; readonly enter: () => void }>()
+  readonly #waiting = new TransientSet<{ readonly weight: number; readonly enter: () => void }>()
 
   /** `onIdle` is called when the last task has left. */
   constructor(capacity: number, onIdle?: () => void) {

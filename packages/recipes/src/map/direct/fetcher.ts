@@ -2,6 +2,7 @@
  * Fetches the values of direct maps from the process that has them. An id begins with the address of its writer, so the usual
  * fetch is one round trip. If the writer has left or has dropped the value, all are asked who has it, and one sends it.
  */
+import { TransientMap } from '@conclave/core/internal'
 import { Gate } from '../../support/gate.ts'
 import { addressLength, silenceMs, type Holders, type Offer, type Wanted } from './holders.ts'
 
@@ -16,7 +17,7 @@ export class Fetcher {
   readonly #holders: Holders
   readonly #gate = new Gate(maxAskedBytes)
   /** By id, so that concurrent reads share a transfer. Bounded by the calls of the application. */
-  readonly #running = new Map<string, Promise<Uint8Array | undefined>>()
+  readonly #running = new TransientMap<string, Promise<Uint8Array | undefined>>()
   /** The size of the transfers in flight whose size is known. Any answer can be behind them. */
   #expectedBytes = 0
 

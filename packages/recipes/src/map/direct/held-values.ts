@@ -4,6 +4,7 @@
  *
  * The bytes of a dropped value are freed at once, or a full map would take twice `maxBytes`. So after any wait, ask `isFreed`.
  */
+import { TransientMap } from '@conclave/core/internal'
 import { freeBuffer } from '@conclave/runtime'
 import { LRUCache } from 'lru-cache'
 
@@ -22,9 +23,9 @@ export class HeldValues {
   readonly maxBytes: number
   readonly #byKey: LRUCache<string, Held>
   /** By id. Another process can read an id before its writer is answered. direct-maps.ts limits their size. */
-  readonly #writing = new Map<string, Held>()
+  readonly #writing = new TransientMap<string, Held>()
   /** The latest write in flight of each key. */
-  readonly #lastWrites = new Map<string, Held>()
+  readonly #lastWrites = new TransientMap<string, Held>()
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes

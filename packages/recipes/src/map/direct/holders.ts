@@ -5,7 +5,7 @@
  * Any message can be lost, and any process can freeze. That costs a miss and one deadline: a silent process is not awaited
  * again until it is heard from.
  */
-import { childPath } from '@conclave/core/internal'
+import { childPath, TransientMap } from '@conclave/core/internal'
 import type { DirectRouter } from '../../channels/direct-router.ts'
 import { after, link, whenAborted, type LinkedSignal } from '../../support/abort-signals.ts'
 import { unbound } from '../../support/calls/binding.ts'
@@ -65,7 +65,7 @@ export class Holders {
   readonly #scope: string
   readonly #present = new Set<string>()
   /** By number. fetcher.ts limits how many are open. */
-  readonly #asks = new Map<number, OpenAsk>()
+  readonly #asks = new TransientMap<number, OpenAsk>()
   #lastNumber = 0
   /** Aborts when all others have answered the hello, or at its deadline. */
   #greeting: LinkedSignal | undefined
