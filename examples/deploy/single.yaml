@@ -25,7 +25,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: shop
-          image: conclave:0.12.0
+          image: conclave:0.13.0
           # Not `command`, which would replace the image's init.
           args: [node, service.mjs]
           # Conclave needs no writable place but /data. If your own code does, mount another emptyDir at /tmp.

@@ -102,7 +102,7 @@ spec:
                 matchLabels: { app: conclave }
       containers:
         - name: peer
-          image: conclave:0.12.0
+          image: conclave:0.13.0
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false

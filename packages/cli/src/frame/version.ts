@@ -1,2 +1,2 @@
 /** The version of all packages. */
-export const version = '0.12.0'
+export const version = '0.13.0'
