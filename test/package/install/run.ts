@@ -50,7 +50,7 @@ async function pack(): Promise<string> {
   assert.ok(packed !== undefined)
   const paths = packed.files.map((file) => file.path)
   const expected =
-    /^(package\.json|LICENSE|[A-Z]+\.md|(docs|examples|dist\/sources)\/.+|dist\/[\w-]+\.(cjs|cjs\.map|d\.cts))$/
+    /^(package\.json|LICENSE|[A-Z]+\.md|bench\/\w+\.md|(docs|examples|dist\/sources)\/.+|dist\/[\w-]+\.(cjs|cjs\.map|d\.cts))$/
   const ofSite = /^docs\/(\.|node_modules\/|dist\/|package)/
   const strange = paths.filter((path) => !expected.test(path) || ofSite.test(path))
   assert.deepEqual(strange, [], 'tests or leftovers of the build in the package')

@@ -125,7 +125,7 @@ function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly 
     const text = `the peer runs in another process, and serves no session; \`conclave status --dir ${shellWord(dir)}\` says why`
     return [{ key: 'hosted elsewhere', text, isGuess: true }]
   }
-  const text = `this replica is still starting: no process has opened the peer yet${failure === undefined ? '' : ` (${failure})`}`
+  const text = `this replica is still starting, which takes longer on a busy machine: it has not opened its directory yet${failure === undefined ? '' : ` (${failure})`}`
   return [{ key: `not opened: ${deduplicationKey(failure ?? '')}`, text }]
 }
 

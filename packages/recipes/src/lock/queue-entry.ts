@@ -93,7 +93,8 @@ export async function cancel(
     const wait = { ...acquisition, path, clock }
     const outcome = hasLeft === undefined ? 'unknown' : 'not-applied'
     const isAnswering = hasLeft !== undefined || !session.certain().aborted
-    if (holder !== undefined && isAnswering) return heldError(wait, holder.id, outcome)
+    if (holder !== undefined && isAnswering)
+      return heldError(wait, holder.id, outcome, entry.queue.id)
     return silenceError(wait, { outcome }, session, entry.silenceReason)
   }
   if (hasLeft !== undefined || code === undefined) return error

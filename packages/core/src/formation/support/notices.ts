@@ -13,8 +13,9 @@ export function bootstrapWarning(
 ): Warning {
   const tokens = hasRegistry ? 'may be lower than before' : 'start low again'
   const why = backup === undefined ? '' : `, because ${backup} has no data`
+  const setting = hasRegistry && backup?.startsWith('postgres:') === true ? 'conclave.' : ''
   const check = backup === undefined ? '' : 'check that URL. If it is correct, '
-  const message = `this service begins empty${why}. That is right for a first deploy, and needs no action. Otherwise ${check}the former data is lost, and fencing tokens ${tokens}: set minToken if a database refuses them. The replicas have begun a new ensemble, ${String(ensembleId)}; bootstrap=false makes them wait instead`
+  const message = `this service begins empty${why}. That is right for a first deploy, and needs no action. Otherwise ${check}the former data is lost, and fencing tokens ${tokens}: set minToken if a database refuses them. The replicas have begun a new ensemble, ${String(ensembleId)}; ${setting}bootstrap=false makes them wait instead`
   return { type: 'warn', code: 'CONCLAVE_BOOTSTRAP', message }
 }
 

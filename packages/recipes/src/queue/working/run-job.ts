@@ -73,7 +73,7 @@ export async function runJob(claim: Claim, context: RunContext): Promise<End> {
       asNotice(
         new CoordinationError(
           'ABORTED',
-          `${end.error.message}; it runs again, and this counts as a crash. If it blocks the event loop, move that work to a thread`,
+          `${end.error.message}; it runs again, and this counts as a crash. If the cause was a job that blocks the event loop, move that work to a thread`,
           { cause: signal.reason },
         ),
       ),

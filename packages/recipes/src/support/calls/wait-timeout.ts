@@ -60,13 +60,18 @@ export function gaveUp(what: string, ms: Waited | undefined): string {
     : `${what} got no answer within ${String(ms)} ms and gave up`
 }
 
-/** Returns the error for a wait behind `holder`. */
+/** Returns the error for a wait behind `holder`. `ownId` is that of the caller, if a former session of it could be the holder. */
 export function heldError(
   { what, timeoutMs, path, clock }: Wait,
   holder: string,
   outcome: CoordinationError['outcome'] = 'not-applied',
+  ownId?: string,
 ): WaitTimeout {
-  const message = `${what} was cancelled after ${String(timeoutMs)} ms: ${holder} has it; try again, or wait longer`
+  const own =
+    holder === ownId
+      ? ', which is this process: another of its calls, or a session that it has lost, until that expires'
+      : ''
+  const message = `${what} was cancelled after ${String(timeoutMs)} ms: ${holder} has it${own}; try again, or wait longer`
   const error = new CoordinationError('TIMEOUT', withNote(clock, message), { path, outcome })
   return Object.assign(error, { waitedFor: 'holder', holder } as const)
 }

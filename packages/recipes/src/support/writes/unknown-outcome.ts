@@ -18,7 +18,9 @@ export async function orUnknown<T>(
   } catch (error) {
     if (!signal.aborted) throw error
     const cause: unknown = signal.reason
-    const message = `${what} may or may not take effect: ${messageOf(cause)}`
+    const why =
+      codeOf(cause) === 'TIMEOUT' ? ', because the ensemble has not confirmed it in time' : ''
+    const message = `${what} may or may not take effect${why}: ${messageOf(cause)}`
     throw new CoordinationError(codeOf(cause) ?? 'ABORTED', message, { cause, outcome: 'unknown' })
   }
 }
