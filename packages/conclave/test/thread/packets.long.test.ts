@@ -12,7 +12,11 @@ import { expect, test } from 'vitest'
 import { publicStat } from '../../src/session/local/session-results.ts'
 import type { Mail, ToPeer } from '../../src/thread/messages/messages.ts'
 import { packMail, unpackMail } from '../../src/thread/messages/packed-mail.ts'
-import { packRequests, unpackRequests } from '../../src/thread/messages/packed-requests.ts'
+import {
+  freeBatches,
+  packRequests,
+  unpackRequests,
+} from '../../src/thread/messages/packed-requests.ts'
 
 const zxid = makeZxid(3, 7)
 const session = zxid as number as SessionId
@@ -116,4 +120,16 @@ test('mail arrives unchanged and in order', () => {
   }
 
   expect(unpackMail(structuredClone(packMail(mail)))).toStrictEqual(mail)
+})
+
+test('a large batch is freed after it is sent, unless it shares its buffer', () => {
+  const batches = [new Uint8Array(100), new Uint8Array(20_000), new Uint8Array(20_000).subarray(1)]
+  const sent = batches.map((data, call): ToPeer => {
+    const request = { type: 'batch', path, data, acl: null } as const
+    return { type: 'submit', event: { type: 'request-received', session, call, request } }
+  })
+
+  freeBatches(sent)
+
+  expect(batches.map(({ length }) => length)).toEqual([100, 0, 19_999])
 })

@@ -35,6 +35,10 @@ export class Put implements Command<undefined> {
     this.#entry = entry
   }
 
+  get payload(): Uint8Array {
+    return this.#entry.payload
+  }
+
   apply(): Step<undefined> {
     return { entry: this.#entry, result: undefined }
   }

@@ -9,12 +9,14 @@ import {
   maxBatchBytes,
   maxBatchCommands,
   nameOf,
+  Put,
   resultsIn,
   writeTableBatch,
   type Command,
   type FieldWriter,
   type NamedCommand,
 } from '@conclave/core/internal'
+import { freeBuffer } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
 import type { PendingCall } from '../support/calls/call-timeouts.ts'
 import type { Delegation } from '../support/writes/delegation.ts'
@@ -23,6 +25,9 @@ import type { Lane } from '../support/writes/write-queue.ts'
 import { receiptIfApplied, type Receipt } from './receipt.ts'
 import type { TableReader } from './table-reader.ts'
 import type { QueuedMutation } from './writer.ts'
+
+/** Smaller values are left to the garbage collector, which the objects of their calls keep busy anyway. */
+const minFreedBytes = 512
 
 type TableLane = Lane<QueuedMutation, unknown>
 
@@ -151,6 +156,9 @@ function settle(commands: readonly Chosen[], receipt: ReadResult): boolean {
     hasChanged ||=
       result !== false && (result as { isAllowed?: boolean } | undefined)?.isAllowed !== false
     for (const call of calls) call.resolve(result)
+    // The payload is the copy that `set` has made. Only a batch that reads first shows it to other calls.
+    if (command instanceof Put && command.payload.length >= minFreedBytes)
+      freeBuffer(command.payload.buffer)
   }
   return hasChanged
 }

@@ -162,6 +162,22 @@ test('a full map that evicts is not offered to the leader again and again', asyn
   expect(batch.mock.settledResults.map(({ type }) => type)).toEqual(['fulfilled', 'rejected'])
 })
 
+test('the copy of a value is freed once the leader has written it', async () => {
+  await using group = await ensemble({ peers: 1 })
+  await using app = await appOf(group)
+  const map = app.map('m')
+  await map.set('first', 0)
+  const bytes = Buffer.alloc(1_000, 7)
+  using transfer = vi.spyOn(ArrayBuffer.prototype, 'transfer')
+
+  await Promise.all([map.set('a', bytes), map.set('b', bytes), map.set('small', 1)])
+
+  expect(transfer).toHaveBeenCalledTimes(2)
+  expect([bytes, await map.get('a'), await map.get('b')]).toEqual(
+    Array(3).fill(Buffer.alloc(1_000, 7)),
+  )
+})
+
 test('of many large values for a few keys, only the last ones are written', async () => {
   await using group = await ensemble({ peers: 1 })
   const map = (await appOf(group)).map<Uint8Array>('m')

@@ -22,7 +22,7 @@ import type {
 import { Outbox } from '../messages/outbox.ts'
 import { unpackError } from '../messages/packed-errors.ts'
 import { unpackMail } from '../messages/packed-mail.ts'
-import { packRequests } from '../messages/packed-requests.ts'
+import { freeBatches, packRequests } from '../messages/packed-requests.ts'
 import type { Packet } from '../messages/packet.ts'
 import type { FollowedSeries, Reading, SeriesReader } from './thread-state.ts'
 
@@ -94,6 +94,7 @@ export class WorkerChannel {
     this.#outbox = new Outbox(
       (messages) => {
         if (this.#finalError === undefined) port.postMessage(packRequests(messages))
+        freeBatches(messages)
       },
       (callback) => clock.soon(callback),
     )

@@ -11,6 +11,7 @@ import type {
   Zxid,
 } from '@conclave/core/internal'
 import type { Depth } from '@conclave/core'
+import { freeBuffer } from '@conclave/runtime'
 import type { ReadType } from '../../session/local/applied-state.ts'
 import type { ToPeer } from './messages.ts'
 import { PacketReader, PacketWriter, type Packet } from './packet.ts'
@@ -24,6 +25,8 @@ const reads: readonly ReadType[] = ['get', 'find', 'exists', 'children']
 /** A create mode is encoded as its index in this list, and a TTL as `-ttlMs`. */
 const modes: readonly CreateMode[] = ['persistent', 'ephemeral', 'container']
 const noIdentities = [] as const
+/** A smaller batch can share its buffer. */
+const minFreedBytes = 8 * 1024
 
 const writer = new PacketWriter()
 
@@ -34,6 +37,17 @@ export function packRequests(messages: readonly ToPeer[]): Packet {
     writer.clone(message)
   }
   return writer.take()
+}
+
+/** Frees the data of large batches, once their packet has been posted. It is the session's own copy, and is sent only once. */
+export function freeBatches(messages: readonly ToPeer[]): void {
+  for (const message of messages) {
+    if (message.type !== 'submit' || message.event.type !== 'request-received') continue
+    const { request } = message.event
+    if (request.type !== 'batch') continue
+    const { buffer, length } = request.data
+    if (length >= minFreedBytes && length === buffer.byteLength) freeBuffer(buffer)
+  }
 }
 
 /** Calls back for each message, in order. */
