@@ -167,7 +167,7 @@ function checkTimes(
   ]
   const doneMs = history.find(({ state }) => state === 'done')?.plannedAt.getTime() ?? 0
   run.require(doneMs > quietMs, `the ${kind} is done again after the faults`)
-  const own = reports.filter((one) => one.includes(`the ${kind} at`))
+  const own = reports.filter((one) => one.includes(`the ${kind === 'job' ? kind : 'schedule'} at`))
   // Reports that come together name only the last case.
   const isReported = (at: Date, phrase: string): boolean =>
     own.some(

@@ -73,8 +73,7 @@ const failover: DatabaseEvent = async (postgres, fleet) => {
 const dump: DatabaseEvent = async (postgres) => {
   const keepsUpToMs = nowMs()
   await postgres.run('pg_dump', '--format=custom', '--file=dump', bucketName)
-  // A kill can create the table of mailboxes after the dump, and the schema itself then cannot be dropped.
-  const flags = ['--clean', '--single-transaction', '--schema=conclave', `--dbname=${bucketName}`]
+  const flags = ['--clean', '--single-transaction', `--dbname=${bucketName}`]
   return { keepsUpToMs, happen: () => postgres.run('pg_restore', ...flags, 'dump') }
 }
 
