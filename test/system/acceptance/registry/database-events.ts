@@ -29,6 +29,9 @@ export function underEvent(
     const [leader = 0] = await fleet.settled()
     for (const id of fleet.ids) await fleet.call(id, 'hold')
     await fleet.working()
+    // Only a lock that the log has recorded outlasts an outage, and that takes up to a second (L7).
+    const heldMs = (): number => nowMs() - (history.of('long-lock')[0]?.atMs ?? Infinity)
+    await until('the lock has been held for two seconds', () => heldMs() > 2_000, patienceMs)
     const begunMs = nowMs()
     await Promise.all([fleet.kill(killsLeader ? [leader] : []), prepared.happen()])
     const tookMs = nowMs() - begunMs
