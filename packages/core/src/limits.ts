@@ -188,8 +188,8 @@ export interface Timing {
   /** Time between two heartbeats of the leader, in ms. Default: 100. */
   readonly heartbeatMs: number
   /**
-   * Time without a message until a peer counts as gone, in ms. A leader that hears no quorum for this long
-   * steps down. At least three times `heartbeatMs`. Default: 1,000, or 3,000 for an inline peer, backing off to
+   * Time without a message until a peer counts as gone, in ms. A leader that hears no quorum
+   * steps down after about twice this time. At least three times `heartbeatMs`. Default: 1,000, or 3,000 for an inline peer, backing off to
    * 4,000 on a starved machine.
    */
   readonly silentPeerMs: number

@@ -3,7 +3,7 @@
  * once, however many calls wait, until all of those calls have settled.
  *
  * Startup passes through many short-lived reasons. So after its first warning, the default handler only gets reasons
- * that have persisted for 5 s.
+ * that have persisted for 5 s. The same holds for a guess, with any handler.
  */
 import { messageOf } from '@conclave/core/internal'
 import { withCaller, type Clock, warn } from '@conclave/runtime'
@@ -70,7 +70,8 @@ export class WaitReports {
       const reasons = (await this.#reasons()).map((one) =>
         isBlocked && one.isGuess === true ? blockedFor(blockedMs) : one,
       )
-      const minAgeMs = onWait === warnOfWait && reported.keys.size > 0 ? reportAfterMs : 0
+      const mayPass = onWait === warnOfWait || reasons.some(({ isGuess }) => isGuess === true)
+      const minAgeMs = mayPass && reported.keys.size > 0 ? reportAfterMs : 0
       const texts = isSettled
         ? []
         : takeNewReasons(reported, reasons, this.#clock.nowMs(), minAgeMs)

@@ -40,6 +40,19 @@ test('a call that settles within 5 s reports nothing, and leaves no timer', asyn
   expect(waits.clock.timerCount).toBe(0)
 })
 
+test('a guess that follows a real reason is reported only if it lasts', async () => {
+  const waits = new Waits()
+  waits.begin()
+  await waits.advance(5_000)
+  waits.reasons = [{ key: 'no answer', text: 'no answer', isGuess: true }]
+  await waits.advance(1_000)
+  expect(waits.messages).toHaveLength(1)
+
+  await waits.advance(5_000)
+
+  expect(waits.messages.at(-1)).toMatch('no answer')
+})
+
 test('calls that wait together report each reason once, whatever its counters', async () => {
   const waits = new Waits()
   waits.begin()

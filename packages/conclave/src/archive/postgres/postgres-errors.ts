@@ -117,7 +117,7 @@ function adviceOnConnection(error: unknown, { login }: PostgresTable): string {
 function adviceOnOther(error: unknown): string {
   const [code, { severity }] = [codeOf(error), error as { readonly severity?: string }]
   if (
-    (severity === 'FATAL' && /^(22|42|55)/.test(code)) ||
+    (severity === 'FATAL' && /^(22|42|55P)/.test(code)) ||
     /startup parameter/.test(messageOf(error))
   )
     return 'the server refuses a parameter of the connection: check the setting options in the URL, and PGOPTIONS'
