@@ -137,7 +137,7 @@ async function main(scratch: string, workers: Launcher): Promise<boolean> {
   say(`${weights.length} workers start, with the weights ${weights.join(', ')}`)
 
   // This process has a peer, too. It joins the ensemble of the workers as an observer.
-  const ensemble = { discover, address: addresses[0], bootstrap: false }
+  const ensemble = { discover, address: addresses[0], volumes: true, bootstrap: false }
   await using peer = await open({ dir: dirOf(0), ensemble, onWait: say })
   await using app = await join(peer, '/demo', { signal })
   await using session = await peer.session({ signal })

@@ -119,9 +119,9 @@ async function checkScreen(browser: Browser, screen: keyof typeof screens): Prom
   await page.waitForFunction("'__vue_app__' in document.querySelector('#app')")
   await checkLayout(page, `${screen} contents`)
   if (screen === 'narrow') await page.getByRole('button', { name: 'Menu' }).click()
-  await page.locator('.VPSidebar').getByRole('link', { name: 'Local development' }).click()
-  await page.getByRole('heading', { level: 1, name: 'Local development' }).waitFor()
-  await checkLayout(page, `${screen} local development`)
+  await page.locator('.VPSidebar').getByRole('link', { name: 'Installing' }).click()
+  await page.getByRole('heading', { level: 1, name: 'Installing' }).waitFor()
+  await checkLayout(page, `${screen} installing`)
   await checkSearch(page, screen)
   for (const name of widePages) {
     await page.goto(`${origin}/${name}.html`)

@@ -42,13 +42,16 @@ test('a call that settles within 5 s reports nothing, and leaves no timer', asyn
 
 test('a guess that follows a real reason is reported only if it lasts', async () => {
   const waits = new Waits()
+  const passSeconds = async (count: number): Promise<void> => {
+    for (let at = 0; at < count; at += 1) await waits.advance(1_000)
+  }
   waits.begin()
-  await waits.advance(5_000)
+  await passSeconds(5)
   waits.reasons = [{ key: 'no answer', text: 'no answer', isGuess: true }]
-  await waits.advance(1_000)
+  await passSeconds(1)
   expect(waits.messages).toHaveLength(1)
 
-  await waits.advance(5_000)
+  await passSeconds(5)
 
   expect(waits.messages.at(-1)).toMatch('no answer')
 })
