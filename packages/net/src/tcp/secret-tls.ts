@@ -28,7 +28,8 @@ export function dialTls(socket: Socket, secret: Uint8Array, onVerified: () => vo
     socket,
     secureContext,
     servername: certifiedName,
-    rejectUnauthorized: true,
+    // Deno 2.9.11 trusts no self-signed certificate, even as `ca`. The comparison below is the stricter check anyway.
+    rejectUnauthorized: !('Deno' in globalThis),
     checkServerIdentity: () => undefined,
   })
   secure.once('secureConnect', () => {
