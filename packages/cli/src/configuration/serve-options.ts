@@ -90,8 +90,8 @@ export const usage = `conclave serve [flags]
 Runs one peer as a process, with a port for ZooKeeper clients. Without flags it runs alone:
 clients connect to 127.0.0.1:2181, and the data is in ./conclave-data.
 
-With --ensemble s3://bucket/shop, postgres://host/shop or 'dns://name:7000?volumes=true', identical replicas find each other, and need no --id.
-A list of all peers is fixed, and each has its --id: --ensemble 1=host:port,2=host:port,3=host:port:observer.
+With --ensemble s3://bucket/shop, postgres://host/shop or 'dns://name:7000?volumes=true', identical replicas find each other,
+and need no --id. A list of all peers is fixed, and each has its --id: --ensemble 1=host:port,2=host:port,3=host:port:observer.
 
 ${flagLines(serveFlags)}
 SIGTERM and SIGINT hand over to another peer and end the process. A second signal ends it at once.

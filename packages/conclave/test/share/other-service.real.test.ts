@@ -39,7 +39,7 @@ test('a reload may change the secret and the settings, but not the service', asy
     [`${url}?name=staging`, 'the names differ'],
     [await newUrl(), 'no service has begun'],
     [other.url, 'another service uses the URL'],
-    ['127.0.0.1:1,127.0.0.1:2', 'the option ensemble differs'],
+    ['127.0.0.1:1,127.0.0.1:2?volumes=true', 'the option ensemble differs'],
   ] as const)
     expect(await outcomeOf({ ensemble })).toMatch(RegExp(`^CONFIG_MISMATCH.*${difference}`))
 })

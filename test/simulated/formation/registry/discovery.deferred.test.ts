@@ -8,7 +8,7 @@ import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
 import { deployed, deployedWithObserver, ownersIn, replaced, waitOf } from './steps.ts'
 
-const dns = { discover: () => [] }
+const dns = { discover: () => [], volumes: true }
 
 describe('a start', () => {
   test('takes no time for agreement, on an empty bucket and after an orderly stop', async () => {
@@ -107,7 +107,7 @@ describe('a rollout keeps the ensemble', () => {
   test('from DNS to the registry, and back', async () => {
     const deployment = await deployed(3, dns)
 
-    expect(await deployment.rollOut({ discover: memoryBackup })).toBe(true)
+    expect(await deployment.rollOut({ discover: memoryBackup, volumes: undefined })).toBe(true)
     expect(await deployment.rollOut(dns)).toBe(true)
     await deployment.settle(5_000)
     expect(ownersIn(deployment)).toHaveLength(1)

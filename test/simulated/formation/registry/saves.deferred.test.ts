@@ -199,7 +199,11 @@ describe('a write', () => {
   })
 
   test('does not block a rollout that adds the bucket, and warns', async () => {
-    const deployment = new Deployment(newWorld(), { discover: () => [], bootstrap: 1 })
+    const deployment = new Deployment(newWorld(), {
+      discover: () => [],
+      volumes: true,
+      bootstrap: 1,
+    })
     const { world, service, bucket } = deployment
     world.oracle.onWritten = () => undefined
     await service.add({ backup: undefined })
