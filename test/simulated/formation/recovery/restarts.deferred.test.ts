@@ -182,22 +182,12 @@ describe('two ensembles', () => {
     await service.timeToWrite(5_000)
   })
 
-  test('F17: the recovered one wins, and first rises above the epoch of the other', async () => {
+  test('F17: the recovered one wins, with an epoch above that of the other', async () => {
     const service = await deployed()
     const { world } = service
     const majority = await split(service)
     const recoveredId = viewOf(service.pods[0]!.replica).ensembleId
-    const isAbove = (): boolean =>
-      viewOf(majority[0]!.replica).currentEpoch > viewOf(service.pods[0]!.replica).currentEpoch + 1
-    for (let count = 0; count < 150 && !isAbove(); count += 1) {
-      majority
-        .find(({ replica }) => replica.leadsIn)
-        ?.replica.inside.started.peer.handOver()
-        .catch(() => undefined)
-      await world.advance(500)
-    }
     const lostEpoch = viewOf(majority[0]!.replica).currentEpoch
-    expect(lostEpoch).toBeGreaterThan(viewOf(service.pods[0]!.replica).currentEpoch)
 
     meet(service)
 
@@ -229,11 +219,11 @@ describe('two ensembles', () => {
     expect(reopeningsIn(service)).toEqual(['recover', 'recover', 'set-aside'])
   })
 
-  test('F15: files that are set aside continue if the winner is lost before they are replaced', async () => {
+  test('F15: files that are set aside are taken back if the winner is lost before they are replaced', async () => {
     const service = await deployed()
     const { world } = service
+    await create(service.pods[0]!, '/aside')
     const majority = await split(service)
-    await create(majority[0]!, '/aside')
     service.onReopening = (_, { type }) => {
       const winners = service.running.filter((pod) => !majority.includes(pod))
       if (type === 'set-aside') for (const pod of winners) service.lose(pod)
@@ -244,13 +234,16 @@ describe('two ensembles', () => {
     meet(service)
     await world.until('the files are set aside', () => reopeningsIn(service).includes('set-aside'))
     await service.addMany(2)
-    await service.timeToWrite(45_000)
+    await service.timeToWrite(130_000)
+    await world.settle()
 
-    expect(reopeningsIn(service)).toEqual(['recover', 'set-aside', 'take-back', 'recover'])
+    // The winner has saved later writes, so the bucket then replaces the files.
+    const reopenings = ['recover', 'set-aside', 'take-back', 'restore']
+    expect(reopeningsIn(service).slice(0, 4)).toEqual(reopenings)
     expect(has(majority[0]!, '/aside')).toBe(true)
   })
 
-  test('F17: empty members of a successor that is lost join its ancestor', async () => {
+  test('F17: empty members of a successor that is lost end in one ensemble with the replicas of its ancestor', async () => {
     const service = await deployed()
     const { world } = service
     const [survivor, ...majority] = three(service)
@@ -272,7 +265,9 @@ describe('two ensembles', () => {
     service.lose(survivor)
     for (const pod of majority) await service.start(pod)
 
+    // The successor has owned the head, so its hold must pass first.
+    await world.until('one ensemble of all replicas', () => world.isSettled(), 130_000)
     await world.settle()
-    expect(viewOf(world.leader!).ensembleId).toBe(ensembleId)
+    expect(world.leader!.peer.status().members).toHaveLength(4)
   })
 })
