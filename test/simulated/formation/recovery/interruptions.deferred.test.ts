@@ -79,7 +79,8 @@ describe('the last copy', () => {
       expect(world.nowMs - fromMs).toBeLessThan(25_000)
       expect(reopeningsIn(service)).toEqual(['recover'])
       await service.timeToWrite(130_000)
-      expect(has(service.running[0]!, '/kept')).toBe(true)
+      await world.settle()
+      expect(service.running.map((pod) => has(pod, '/kept'))).toEqual([true, true])
     },
   )
 
@@ -115,6 +116,7 @@ describe('the last copy', () => {
 
     await Promise.all(survivors.map((pod) => service.close(pod).then(() => service.lose(pod))))
 
+    await service.timeToWrite(130_000)
     await service.world.settle()
     expect(has(service.running[0]!, '/kept')).toBe(true)
   })
