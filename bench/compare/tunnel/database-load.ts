@@ -2,25 +2,25 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from 'pg'
 import type { PostgresServer } from '../../../test/support/postgres/postgres-server.ts'
+import { benchLaunch } from '../../processes.ts'
 import type { Row, Unit } from '../report/rows.ts'
-import { routes, startDurablePostgres } from '../systems/pair.ts'
-import { rateOfCalls, startCallers, withEndings, type Callers, type Endings } from './callers.ts'
+import { routes, startDurablePostgres, startPairOn, type Place } from '../systems/pair.ts'
+import { rateOfCalls, startCallers, withEndings, type Endings } from './callers.ts'
 
-const seconds = 30
+const seconds = 20
 /** A new pair probes and polls more often at first. */
 const calmMs = 15_000
 
 type Figure = readonly [title: string, unit: Unit, value: number]
-type Measure = (database: PostgresServer, pair: Callers, endings: Endings) => Promise<Figure[]>
+type Measure = (place: Place, endings: Endings) => Promise<Figure[]>
 
 /** These are counts and sizes, so the pairs may run side by side. */
 async function onEachRoute(measure: Measure): Promise<readonly Row[]> {
   const columns = await Promise.all(
     routes.map((route) =>
-      withEndings(async (endings) => {
-        const database = await startDurablePostgres(endings)
-        return measure(database, await startCallers({ database, route }, endings), endings)
-      }),
+      withEndings(async (endings) =>
+        measure({ database: await startDurablePostgres(endings), route }, endings),
+      ),
     ),
   )
   return (columns[0] ?? []).map(([title, unit], row) => {
@@ -34,7 +34,11 @@ const counters = `SELECT xact_commit + xact_rollback AS statements, txid_snapsho
   pg_current_wal_lsn() - '0/0' AS wal FROM pg_stat_database WHERE datname = current_database()`
 
 export function idleRows(): Promise<readonly Row[]> {
-  return onEachRoute(async (database) => {
+  return onEachRoute(async (place, endings) => {
+    const { database } = place
+    // The callers of the other lines are not idle: their store of local sessions reads every 5 s.
+    const launch = await benchLaunch('compare/queue/conclave-process.ts')
+    await startPairOn(place, launch, (options) => ({ type: 'connect', options }), endings)
     await sleep(calmMs)
     const [before] = await database.query(counters)
     await sleep(seconds * 1_000)
@@ -55,7 +59,9 @@ const transactions = {
 }
 
 export function floodRows(): Promise<readonly Row[]> {
-  return onEachRoute(async (database, pair, endings) => {
+  return onEachRoute(async (place, endings) => {
+    const { database } = place
+    const pair = await startCallers(place, endings)
     const client = new Client({ connectionString: database.address })
     await client.connect()
     endings.push(() => client.end())
