@@ -33,11 +33,27 @@ const messagesPerClockCheck = 64
 /** Maximum time for which a request blocks the application's thread. */
 const maxUrgentMs = 5_000
 
-interface OpenRequest {
+/**
+ * A class, because V8 pretenures an object literal once a burst of its objects has survived. Each later request would
+ * then take its promise and its result into the old generation.
+ */
+class OpenRequest {
   readonly resolve: (value: unknown) => void
   readonly reject: (error: Error) => void
   readonly release: (() => void) | undefined
   readonly signal: AbortSignal | undefined
+
+  constructor(
+    resolve: OpenRequest['resolve'],
+    reject: OpenRequest['reject'],
+    release: OpenRequest['release'],
+    signal: OpenRequest['signal'],
+  ) {
+    this.resolve = resolve
+    this.reject = reject
+    this.release = release
+    this.signal = signal
+  }
 }
 
 /** Answers `next()` after the last part of a series. */
@@ -143,7 +159,7 @@ export class WorkerChannel {
       const cancel = (): void => this.send({ type: 'cancel', number })
       const release = signal && onAbort(signal, cancel)
       if (signal?.aborted === true) cancel()
-      this.#pending.set(number, { resolve, reject, release, signal })
+      this.#pending.set(number, new OpenRequest(resolve, reject, release, signal))
     })
   }
 
