@@ -27,6 +27,8 @@ export interface Listing {
   readonly claimant?: EnsembleId
   /** The members that the head names, the leader first. */
   readonly members: readonly Registration[]
+  /** The unreached members of a head that withholds its members until a proof. They may still make contact (U10). */
+  readonly withheldUnreached?: readonly DirectoryId[]
   readonly entries: readonly Registration[]
   /** True if a further replica may have an entry, which could not be read. */
   readonly isPartial?: boolean

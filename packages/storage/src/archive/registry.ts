@@ -23,6 +23,8 @@ export class Registry {
   #listedSinceMs = new Map<string, number>()
   /** The listed keys whose replicas may use the original of this database (U16). A living one renews its entry here. */
   #inherited = new Set<string>()
+  /** The withheld members of an unproven head. They are kept here, because a claim writes the head without them. */
+  #unproven: readonly Registration[] = []
 
   constructor(archive: Archive) {
     this.#archive = archive
@@ -38,7 +40,10 @@ export class Registry {
   async read(nowMs?: number): Promise<Listing & { readonly isRefused?: true }> {
     const [reading, entries] = await Promise.all([this.#archive.readHead(), this.#entries(nowMs)])
     const { head } = reading
-    const cause = reading.head === null ? undefined : reading.withheld?.cause
+    const { cause, members = [] } = (reading.head && reading.withheld) ?? {}
+    if (cause !== 'unproven') this.#unproven = []
+    else if (members.length > 0) this.#unproven = members
+    const unreached = this.#unproven.filter(({ isUnreached }) => isUnreached === true)
     const contents = [...this.#contents.values()]
     const isPartial = contents.includes(undefined) || contents.length === maxEntryCount
     // Even the profile of an earlier epoch is worth a try, because it names each directory.
@@ -46,6 +51,7 @@ export class Registry {
       owners: head?.lineage ?? [],
       ...(head && head.claimant !== 0 && { claimant: head.claimant }),
       members: head?.profile?.members ?? [],
+      ...(unreached.length > 0 && { withheldUnreached: unreached.map((one) => one.directoryId) }),
       // The entries in a copy of a bucket lead to the original's replicas too.
       entries: cause === 'refused' || cause === 'unproven' ? [] : entries,
       isPartial,

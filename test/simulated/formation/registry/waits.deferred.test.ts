@@ -1,5 +1,6 @@
 /** B14, U4, U9 and U10: only a replica that works gets a duty, and every wait ends. */
 import { describe, expect, test } from 'vitest'
+import { chainsFolder } from '../../../../packages/storage/src/archive/chain-objects.ts'
 import { headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { factsOf } from '../recovery/referee.ts'
 import type { Pod } from '../recovery/service.ts'
@@ -89,6 +90,25 @@ describe('a worker behind a firewall', () => {
       await world.advance(ms)
       const next = await service.add()
       await replaced(deployment, 10_000)
+
+      expect(world.leader).toBe(next.replica)
+    },
+  )
+
+  test.each([0, 4_000])(
+    'leaves it to a replica with another route too, whose reads of the chain take %i ms',
+    async (ms) => {
+      const deployment = await deployed(1)
+      const { service, world, bucket, pods } = deployment
+      await deployment.addBehindFirewall()
+      await world.advance(8_000)
+      await deployment.retire(pods)
+      await world.advance(15_000)
+      const earlier = [...service.pods]
+      bucket.originOf = (pod) => (earlier.includes(pod) ? 'bucket' : 'proxy')
+      bucket.delayMsOf = (_, key) => (key.startsWith(chainsFolder) ? ms : 0)
+      const next = await service.add()
+      await replaced(deployment, 10_000 + 6 * ms)
 
       expect(world.leader).toBe(next.replica)
     },
