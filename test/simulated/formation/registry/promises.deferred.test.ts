@@ -1,4 +1,4 @@
-/** The rows of the table of failures in docs/production/deploying.md that random runs do not draw. */
+/** The rows of the table of failures in docs/production/deploying.md that random runs do not draw, and cases that they rarely reach. */
 import { expect, test } from 'vitest'
 import { promises } from './promises.ts'
 import { deployed, ownersIn } from './steps.ts'
@@ -43,3 +43,18 @@ test.each(
     expect(ownersIn(deployment)).toHaveLength(1)
   },
 )
+
+test('a worker behind a firewall lets a new replica go first, although its route needs a proof that comes late', async () => {
+  const deployment = await deployed(3)
+  const { world, bucket, service, pods } = deployment
+  bucket.originOf = (pod) => (pods.includes(pod) ? 'bucket' : 'proxy')
+  const { counter } = bucket.head!
+  await world.until('a renewal', () => bucket.head!.counter > counter, 11_000)
+  await promises['all replicas shut down gracefully, as in scaling to zero'](
+    deployment,
+    true,
+    35_000,
+  )
+
+  expect(service.reopenings.map(({ pod }) => pod.port)).toEqual([service.pods.at(-1)!.port])
+})

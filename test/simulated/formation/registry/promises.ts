@@ -97,12 +97,16 @@ async function rollOut(deployment: Deployment): Promise<void> {
 }
 
 /** A worker behind a firewall may run on. */
-async function stopInOrder(deployment: Deployment): Promise<void> {
+async function stopInOrder(
+  deployment: Deployment,
+  hasWorker = deployment.world.pick([true, false]),
+  pauseMs?: number,
+): Promise<void> {
   const { world, service, pods } = deployment
-  const workers = world.pick([true, false]) ? [await deployment.addBehindFirewall()] : []
-  await world.advance(workers.length * 8_000)
+  const workers = hasWorker ? [await deployment.addBehindFirewall()] : []
+  await world.advance(workers[0] ? noticeMsOf(deployment, workers[0], pods[0]!) : 0)
   await deployment.retire(pods)
-  await world.advance(world.pick([0, 0, workers.length * 35_000]))
+  await world.advance(pauseMs ?? world.pick([0, 0, workers.length * 35_000]))
   const { replica } = await service.add()
   await world.until(
     'the new replica',
@@ -110,6 +114,15 @@ async function stopInOrder(deployment: Deployment): Promise<void> {
     10_000 + deployment.bucket.head!.sessionMs,
   )
   await deployment.retire(workers)
+}
+
+/**
+ * Returns how long a worker may take to learn that it is cut off. With another route to a bucket, it joins only after a proof (U22),
+ * so the leader cannot mark it before (U10). At the latest, it learns from the first renewal that it reads after 10 s (U5).
+ */
+function noticeMsOf({ bucket }: Deployment, worker: Pod, leader: Pod): number {
+  const needsProof = !bucket.database && bucket.routeOf(worker) !== bucket.routeOf(leader)
+  return needsProof ? 23_000 : 8_000
 }
 
 async function killOne(deployment: Deployment): Promise<void> {
