@@ -58,3 +58,17 @@ test('a worker behind a firewall lets a new replica go first, although its route
 
   expect(service.reopenings.map(({ pod }) => pod.port)).toEqual([service.pods.at(-1)!.port])
 })
+
+test.each([1, 2, 3])(
+  'after the key of %i replicas is revoked, one with another route waits until they have stopped, and loses nothing',
+  async (count) => {
+    const deployment = await deployed(count)
+    const { bucket, pods } = deployment
+    bucket.originOf = (pod) => (pods.includes(pod) ? 'bucket' : 'proxy')
+    await promises['a rollout, blue/green, scaling, an eviction'](deployment, 'refuses')
+    deployment.calmDown()
+    await deployment.settle()
+
+    expect(ownersIn(deployment)).toHaveLength(2)
+  },
+)

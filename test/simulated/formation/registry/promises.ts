@@ -84,14 +84,21 @@ async function scaleTo(deployment: Deployment, count: number): Promise<void> {
 }
 
 /** The old pods' key may be revoked. */
-async function rollOut(deployment: Deployment): Promise<void> {
-  const { world, bucket, deadIds } = deployment
+async function rollOut(
+  deployment: Deployment,
+  outage = deployment.world.pick([undefined, undefined, 'refuses', 'read-only'] as const),
+): Promise<void> {
+  const { world, bucket, service, deadIds, pods } = deployment
   const owner = bucket.head?.lineage.at(-1)
-  const outage = world.pick([undefined, undefined, 'refuses', 'read-only'] as const)
-  if (outage !== undefined) deployment.denyBucket(deployment.pods, outage)
+  if (outage !== undefined) deployment.denyBucket(pods, outage)
   // A new member waits behind the writes that cannot be saved, until the lease has ended.
-  if (!(await deployment.rollOut({}, outage === undefined ? 15_000 : 35_000)))
-    throw new Error('U4: the rollout is stuck')
+  if (!(await deployment.rollOut({}, outage === undefined ? 15_000 : 35_000))) {
+    if (outage === undefined || !needsProof(deployment, service.pods.at(-1)!, pods[0]!))
+      throw new Error('U4: the rollout is stuck')
+    // Without a write of the old pods, the bucket could be a copy. So the new one waits until they have stopped.
+    await deployment.retire(pods)
+    return expectTakeover(deployment)
+  }
   await deployment.settle(20_000, deadIds)
   if (bucket.head?.lineage.at(-1) !== owner) throw new Error('U4: the ensemble was replaced')
 }
@@ -120,9 +127,13 @@ async function stopInOrder(
  * Returns how long a worker may take to learn that it is cut off. With another route to a bucket, it joins only after a proof (U22),
  * so the leader cannot mark it before (U10). At the latest, it learns from the first renewal that it reads after 10 s (U5).
  */
-function noticeMsOf({ bucket }: Deployment, worker: Pod, leader: Pod): number {
-  const needsProof = !bucket.database && bucket.routeOf(worker) !== bucket.routeOf(leader)
-  return needsProof ? 23_000 : 8_000
+function noticeMsOf(deployment: Deployment, worker: Pod, leader: Pod): number {
+  return needsProof(deployment, worker, leader) ? 23_000 : 8_000
+}
+
+/** Returns true if the pod joins only after a write of the leader has shown that their routes lead to one bucket (U22). */
+function needsProof({ bucket }: Deployment, pod: Pod, leader: Pod): boolean {
+  return !bucket.database && bucket.routeOf(pod) !== bucket.routeOf(leader)
 }
 
 async function killOne(deployment: Deployment): Promise<void> {
