@@ -5,9 +5,10 @@
 readonly computing_groups=(
   all-scenarios all-mutants long-formation long-recipes long-simulation long-channels all-models all-crash-states long-differentials
 )
-readonly lone_groups=(all-tests)
+# Each of these fills both cores. A starved database stalls the links of `tunnel`, whose rollouts must fail no call.
+readonly lone_groups=(all-tests tunnel)
 readonly waiting_groups=(
-  postgres outages losses pair tunnel queue reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
+  postgres outages losses pair queue reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
   all-installs all-released all-faults soak memory hardened stores hosts clouds all-clients examples dashboard binary site
 )
 # A long form takes at most an hour, and a short one ten minutes, or it has parts that do. Each part passes or fails on its own.

@@ -46,8 +46,8 @@ fetch_history() {
 export -f fetch_history
 
 readonly hour=3600
-# The time limit of a step in virtual time, which shares the cores with others.
-readonly unhurried=3000
+# The time limit of a step in virtual time. It hardly runs while the groups in real time fill the cores.
+readonly unhurried=$((2 * hour))
 readonly source=(node --conditions=@conclave/source)
 readonly vitest=(node_modules/.bin/vitest run)
 
