@@ -88,7 +88,7 @@ async function rollOut(
   deployment: Deployment,
   outage = deployment.world.pick([undefined, undefined, 'refuses', 'read-only'] as const),
 ): Promise<void> {
-  const { world, bucket, service, deadIds, pods } = deployment
+  const { bucket, service, deadIds, pods } = deployment
   const owner = bucket.head?.lineage.at(-1)
   if (outage !== undefined) deployment.denyBucket(pods, outage)
   // A new member waits behind the writes that cannot be saved, until the lease has ended.
