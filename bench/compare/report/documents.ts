@@ -17,9 +17,7 @@ export function writeDocuments({
   groups,
   steps,
   tunnel,
-  scale,
   memory,
-  zones,
 }: Results): void {
   if (requests !== undefined) {
     writeFileSync(`${docs}comparison.svg`, chartOf(requests))
@@ -33,11 +31,7 @@ export function writeDocuments({
   if (steps !== undefined) replaceTable('<!-- Written by bench compare: steps -->\n\n', steps)
   if (tunnel !== undefined)
     replaceTable('<!-- Written by bench compare: tunnel -->\n\n', tunnel, figures)
-  if (scale !== undefined)
-    replaceTable('<!-- Written by bench compare: scale -->\n\n', scale, figures)
   if (memory !== undefined) replaceTable('<!-- Written by bench compare: memory -->\n\n', memory)
-  if (zones !== undefined)
-    replaceTable('<!-- Written by bench compare: zones -->\n\n', zones, figures)
   console.log('written to docs')
 }
 
