@@ -26,6 +26,7 @@ import {
 import type { Clock } from '@conclave/runtime'
 import { MemberAddresses } from './addresses.ts'
 import { Backups } from './backups.ts'
+import { untilSessionsClose } from './closing-sessions.ts'
 import { createEmitter } from '../platform/emitter.ts'
 import { electionChannel, peerChannel } from '../platform/diagnostics.ts'
 import type { ReadHost } from '../session/local/host-reads.ts'
@@ -429,7 +430,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
       const leaving = relay.leave()
       const handOver = async (): Promise<void> => {
         const stays = hasDeparture(this.#options) && (await this.#hasStandbyProcess())
-        await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
+        const ends = [...closing, isSynced && driver.clients.dismissLocal?.()]
+        await untilSessionsClose(ends, budget, this.#clock, () => this.inspect({ about: 'status' }))
         if (dismissing !== undefined) await dismissing
         // Limit the wait even with an infinite timeout: discovery may list a successor that never starts.
         const withinMs = timeoutMs === Infinity ? closeTimeoutMs(this.#options) : budget.timeoutMs

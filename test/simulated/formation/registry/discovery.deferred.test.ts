@@ -3,10 +3,11 @@ import { describe, expect, test } from 'vitest'
 import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { factsOf } from '../recovery/referee.ts'
+import type { Pod } from '../recovery/service.ts'
 import { create, has, reopeningsIn } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
-import { deployed, deployedWithObserver, ownersIn, replaced, waitOf } from './steps.ts'
+import { deployed, deployedWithObserver, onDatabase, ownersIn, replaced, waitOf } from './steps.ts'
 
 const dns = { discover: () => [], volumes: true }
 
@@ -102,6 +103,21 @@ describe('a rollout keeps the ensemble', () => {
     await deployment.settle(5_000)
     expect(ownersIn(deployment)).toHaveLength(1)
     expect(Math.max(...deployment.world.oracle.longestWriteMs.values())).toBeLessThan(1_000)
+  })
+
+  test.each([
+    { storage: 'a bucket', deploy: deployed },
+    { storage: 'a database', deploy: onDatabase },
+  ])('of one voter that has just lost $storage, and cannot end its session', async (row) => {
+    const deployment = await row.deploy(2, { voters: 1 })
+    const [voter] = deployment.pods as [Pod]
+    await deployment.world.during(voter.replica.peer.session({ sessionTimeoutMs: 30_000 }))
+    deployment.denyBucket([voter], 'refuses')
+
+    await deployment.retire([voter])
+
+    await deployment.settle(5_000)
+    expect(ownersIn(deployment)).toHaveLength(1)
   })
 
   test('from DNS to the registry, and back', async () => {

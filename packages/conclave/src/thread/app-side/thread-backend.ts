@@ -13,6 +13,7 @@ import type { PeerOptions } from '../../options/options.ts'
 import { healthOfEnded, type QueryResults, type Query } from '../../peer/monitoring/inspection.ts'
 import { assertWanted } from '../../peer/backups.ts'
 import type { CloseBudget } from '../../peer/close-budget.ts'
+import { untilSessionsClose } from '../../peer/closing-sessions.ts'
 import { closedError } from '../../peer/driver/failures.ts'
 import type { BackupChunks, PeerBackend } from '../../peer/peer-backend.ts'
 import type { PeerEvents, Role, Status } from '../../peer/api/peer.ts'
@@ -218,7 +219,8 @@ export class ThreadBackend implements PeerBackend {
       const closing = this.#host.sessions.map((session) =>
         session.life.closeWithPeer(() => session.close(), call.stepMs),
       )
-      void Promise.allSettled(closing).then(() => {
+      const askStatus = (): Promise<Status> => this.inspect({ about: 'status' })
+      void untilSessionsClose(closing, call, this.#clock, askStatus).then(() => {
         release?.()
         resolve()
       })
