@@ -60,12 +60,8 @@ web.use((request, response, next) => (request.session.user ? next() : response.s
 web.get('/me', (request, response) => response.json({ user: request.session.user }))
 
 web.get('/report', async (request, response) => {
-  let report = await cache.get('orders')
-  if (report === undefined) {
-    report = (await database.query('SELECT count(*)::int AS orders FROM orders')).rows[0]
-    await cache.set('orders', report)
-  }
-  response.json(report)
+  const count = () => database.query('SELECT count(*)::int AS orders FROM orders')
+  response.json(await cache.getOrSet('orders', async () => (await count()).rows[0]))
 })
 
 web.post('/checkout', async (request, response) => {

@@ -35,6 +35,28 @@ export function isEnding(error: unknown): boolean {
   return endings.includes(codeOf(error) ?? '')
 }
 
+/** axios uses `CanceledError`. */
+const abortNames = ['AbortError', 'CanceledError']
+/** No signal aborts with one of these codes. */
+const refusals = ['BAD_ARGUMENT', 'BAD_OPTION', 'LIMIT_EXCEEDED']
+/** Causes can form a cycle. */
+const maxCauseCount = 8
+
+/**
+ * Returns true if the error, or one of its causes, may be the abort of a signal that is not at hand. Conclave's own signals abort with
+ * a `CoordinationError`, and that of `AbortSignal.timeout()` with a `TimeoutError`. A reason of the application's is not recognized.
+ */
+export function isAbort(error: unknown): boolean {
+  for (let [cause, count] = [error, 0]; count <= maxCauseCount; count += 1) {
+    const name = textPropertyOf(cause, 'name')
+    if (name === undefined) return false
+    if (abortNames.includes(name) || name === 'TimeoutError') return true
+    if (isCoordinationError(cause) && !refusals.includes(cause.code)) return true
+    cause = (cause as Error).cause
+  }
+  return false
+}
+
 /** Returns true if the signal has aborted, and the error results from that abort. */
 export function isCausedBy(signal: Abortable, error: unknown): boolean {
   return signal.aborted && isAbortFor(signal.reason, error)
@@ -42,9 +64,7 @@ export function isCausedBy(signal: Abortable, error: unknown): boolean {
 
 /** Like `isCausedBy`, for a signal that has aborted with this reason. */
 export function isAbortFor(reason: unknown, error: unknown): boolean {
-  // axios uses `CanceledError`.
-  const isAbort = ['AbortError', 'CanceledError'].includes(textPropertyOf(error, 'name') ?? '')
-  if (error === reason || isAbort) return true
+  if (error === reason || abortNames.includes(textPropertyOf(error, 'name') ?? '')) return true
   if (!isCoordinationError(error)) return false
   // Recipes wrap the caller's abort reason in their own `ABORTED` error, so follow the chain of causes.
   const isNested = error.code === 'ABORTED' && isCoordinationError(error.cause)

@@ -1,4 +1,5 @@
 /** `getOrSet` of both kinds of map. Times are virtual. The simulation's workload `get-or-set` adds faults. */
+import { CoordinationError } from 'conclave'
 import { join, type App, type MapOptions, type SharedMap } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import * as fc from 'fast-check'
@@ -96,18 +97,52 @@ describe.each([
     ['throws', planned, planned],
     ['returns undefined', undefined, undefined],
     ['returns what no map holds', () => 1, expect.objectContaining({ code: 'BAD_ARGUMENT' })],
-  ])(
-    'shares the end of a loader that %s, and another process loads at once',
-    async (__, value, end) => {
-      const { a, b, slow, loading, timed } = await shop(kind)
-      const { result } = await loading('k', slow(value, 200))
-      const sharing = a.getOrSet('k', hang).catch((error: unknown) => error)
-      const [other, ms] = await timed(b.getOrSet('k', () => 'other'))
+  ])('lets another process load at once after a loader that %s', async (__, value, end) => {
+    const { b, slow, loading, timed } = await shop(kind)
+    const { result } = await loading('k', slow(value, 200))
+    const [other, ms] = await timed(b.getOrSet('k', () => 'other'))
 
-      expect([await result, await sharing, other]).toEqual([end, end, 'other'])
-      expect(ms).toBeLessThan(400)
-    },
-  )
+    expect([await result, other]).toEqual([end, 'other'])
+    expect(ms).toBeLessThan(400)
+  })
+
+  test.each([
+    ['undefined at once', undefined, 1],
+    ['an error once a second loader has thrown', planned, 2],
+  ])('shares %s', async (__, end, loadCount) => {
+    const { a, loads, slow } = await shop(kind)
+    const calls = Array.from({ length: 100 }, () =>
+      a.getOrSet('k', slow(end)).catch((error: unknown) => error),
+    )
+
+    expect([await Promise.all(calls), loads.length]).toEqual([Array(100).fill(end), loadCount])
+  })
+
+  test.each([
+    ['abort()', AbortSignal.abort().reason, 5],
+    ['AbortSignal.timeout()', new DOMException('too slow', 'TimeoutError'), 5],
+    ["a job's signal", new CoordinationError('TIMEOUT', 'maxRunMs is over'), 5],
+    ['abort(), as a cause', new Error('no rates', { cause: AbortSignal.abort().reason }), 5],
+    ['abort(error)', new Error('the browser has left'), 1],
+  ])('does not share the reason of %s, which only the loader knows', async (__, reason, count) => {
+    const { a, slow } = await shop(kind)
+    const leaving = Array.from({ length: count }, () =>
+      a.getOrSet('k', slow(reason)).catch((error: unknown) => error),
+    )
+    const staying = [a.getOrSet('k', slow('rates')), a.getOrSet('k', slow('rates'))]
+
+    expect(await Promise.all(leaving)).toEqual(Array(count).fill(reason))
+    expect(await Promise.all(staying)).toEqual(['rates', 'rates'])
+  })
+
+  test('does not queue all calls behind a source that keeps timing out', async () => {
+    const { a, slow, timed } = await shop(kind)
+    const load = slow(new DOMException('too slow', 'TimeoutError'), 500)
+    const calls = Array.from({ length: 100 }, () => a.getOrSet('k', load))
+    const [, ms] = await timed(Promise.allSettled(calls))
+
+    expect(ms).toBeLessThan(3_000)
+  })
 
   test('replaces a load that hangs, in its own process and in another', async () => {
     const { a, b, loads, slow, loading, timed } = await shop(kind)

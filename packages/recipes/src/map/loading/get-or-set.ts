@@ -19,7 +19,10 @@ import { Miss } from '../../table/reservation.ts'
 import type { Table } from '../../table/table.ts'
 import { brief, Load, readAgain, type LoadCall, type LoadTarget, type Outcome } from './load.ts'
 
-/** After this many loads of others that have stored nothing, a call stops waiting. A busy process could keep the key forever. */
+/**
+ * After this many loads of others that have stored nothing, a call stops waiting for other processes, which could keep the key
+ * forever. After one more, it calls its own loader.
+ */
 const maxWaitCount = 3
 /** The limit of a read while the ensemble is known to be silent. */
 const doubtful: TimedCall = { timeoutMs: 50 }
@@ -77,6 +80,7 @@ class Loads {
   async find(call: LoadCall, signal?: LinkedSignal): Promise<unknown> {
     const { contact, sessions } = this.#table.reader.context
     const [serialBefore, wasClosed] = [this.#lastSerial, sessions.drained.aborted]
+    let hasSeenFailure = false
     for (let waitCount = 0; ; waitCount += 1) {
       let found: unknown
       try {
@@ -90,8 +94,19 @@ class Loads {
       if (found !== undefined && !(found instanceof Miss)) return found
       signal ??= link()
       const miss = waitCount < maxWaitCount ? found : undefined
-      const outcome = await orAborted(this.#load(call, miss, serialBefore, signal), signal)
+      // Loads that keep being aborted would otherwise run one after the other, once for each call.
+      const loading =
+        waitCount > maxWaitCount
+          ? new Load(call, undefined).run(undefined, this.#nextSerial, signal)
+          : this.#load(call, miss, serialBefore, signal)
+      const outcome = await orAborted(loading, signal)
       if (outcome === readAgain) continue
+      if ('error' in outcome) {
+        // Any error can be the reason of its owner's signal. So only a second failure counts as that of the source.
+        if (hasSeenFailure) throw outcome.error
+        hasSeenFailure = true
+        continue
+      }
       // Each call gets its own copy, as from `get`.
       const value = outcome.bytes && unpackValue(outcome.bytes)
       // A call that has its value returns it, even if its time runs out now.
@@ -117,8 +132,10 @@ class Loads {
     const load = new Load(call, miss)
     this.#byKey.set(key, load)
     load.over.onRelease(() => this.#byKey.get(key) === load && this.#byKey.delete(key))
-    return load.run(current, () => (this.#lastSerial += 1), signal)
+    return load.run(current, this.#nextSerial, signal)
   }
+
+  readonly #nextSerial = (): number => (this.#lastSerial += 1)
 }
 
 function mayShare(load: Load, miss: Miss | undefined, serialBefore: number): boolean {

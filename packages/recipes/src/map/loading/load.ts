@@ -12,7 +12,7 @@ import { CallerValue } from '../../support/calls/caller.ts'
 import { isInOutage } from '../../support/calls/storage-outage.ts'
 import { isThenable } from '../../support/calls/thenable.ts'
 import { localMsOf, withRealTimers, type Clock } from '../../support/clock.ts'
-import { codeOf, isOutcomeUnknown } from '../../support/error-codes.ts'
+import { codeOf, isAbort, isOutcomeUnknown } from '../../support/error-codes.ts'
 import {
   Miss,
   renew,
@@ -78,10 +78,15 @@ export interface Loaded {
   readonly stored: Promise<void>
 }
 
-/** The result of a load that has not called its loader: the caller has to read the key again. */
+/** The failure of a load, as the calls get it that share the load. */
+export interface Failed {
+  readonly error: unknown
+}
+
+/** The result of a load that has nothing for the caller, which has to read the key again. */
 export const readAgain = Symbol('read again')
 
-export type Outcome = Loaded | typeof readAgain
+export type Outcome = Loaded | Failed | typeof readAgain
 
 export class Load {
   /** Aborts when no further call may share the load. */
@@ -103,8 +108,6 @@ export class Load {
     this.#miss = miss
     this.#sessions = call.target.table().reader.context.sessions
     this.#clock = withRealTimers(this.#sessions.clock)
-    // There may be no other call.
-    this.#shared.promise.catch(() => undefined)
   }
 
   /** Returns true if the calling code was started by a loader of this key that still runs. */
@@ -145,9 +148,8 @@ export class Load {
       this.#shared.resolve(loaded)
       return loaded
     } catch (error) {
-      // The loader of an owner that has left may have failed only for that reason.
-      if (!signal.aborted) this.#shared.reject(error)
-      this.#end(readAgain)
+      // An abort concerns only the owner, whose loader may use a signal that the call was not given.
+      this.#end(signal.aborted || isAbort(error) ? readAgain : { error })
       throw error
     }
   }
