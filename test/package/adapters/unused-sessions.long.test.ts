@@ -22,14 +22,14 @@ const onExpress: Serve = async (app, options) => {
   const server = express()
     .use(session({ store, secret, resave: false, saveUninitialized: false }))
     .get('/', (request, response) => response.send(Reflect.get(request.session, 'name') ?? ''))
-    .get('/empty', (request, response) => request.session.save(() => response.end()))
+    .all('/empty', (request, response) => request.session.save(() => response.end()))
     .get('/regenerate', (request, response) =>
       request.session.regenerate(() => {
         Object.assign(request.session, { name: 'regenerate' })
         response.end()
       }),
     )
-    .get('/:name', (request, response) => {
+    .all('/:name', (request, response) => {
       Object.assign(request.session, request.params)
       response.end()
     })
@@ -46,13 +46,13 @@ const onFastify: Serve = async (app, options) => {
   const cookie = { secure: false }
   await server.register(fastifySession, { store, secret, cookie, saveUninitialized: false })
   server.get('/', (request) => (Reflect.get(request.session, 'name') as string | undefined) ?? '')
-  server.get('/empty', (request) => request.session.save().then(() => ''))
+  server.all('/empty', (request) => request.session.save().then(() => ''))
   server.get('/regenerate', (request) =>
     Object.assign(request.session, { name: 'regenerate' })
       .regenerate(['name'])
       .then(() => ''),
   )
-  server.get('/:name', (request) => (Object.assign(request.session, request.params), ''))
+  server.all('/:name', (request) => (Object.assign(request.session, request.params), ''))
   await server.listen({ port: 0, host })
   onTestFinished(() => server.close())
   return (server.server.address() as AddressInfo).port
@@ -69,15 +69,15 @@ describe.each([
     onTestFinished(() => app.close().then(() => group.close()))
     const port = await serve(app, { ...options, ...more, maxKeys: 20 })
     /** Makes a first request. Returns a function that reads the name in its session. */
-    const visit = async (path: string): Promise<() => Promise<string>> => {
-      const first = await fetch(`http://${host}:${port}/${path}`)
+    const visit = async (path: string, method = 'GET'): Promise<() => Promise<string>> => {
+      const first = await fetch(`http://${host}:${port}/${path}`, { method })
       await first.text()
       await group.advance(10)
       const headers = { cookie: first.headers.get('set-cookie')?.split(';')[0] ?? '' }
       return async () => (await fetch(`http://${host}:${port}/`, { headers })).text()
     }
-    const crawl = async (path: string): Promise<void> => {
-      for (let count = 0; count < 30; count += 1) await visit(path)
+    const crawl = async (path: string, method?: string): Promise<void> => {
+      for (let count = 0; count < 30; count += 1) await visit(path, method)
     }
     return { visit, crawl }
   }
@@ -95,10 +95,22 @@ describe.each([
     expect(names).toEqual(['', 'ada', 'regenerate', 'grace'])
   })
 
+  test.each(['GET', 'HEAD', 'OPTIONS'])(
+    'requests by %s end no login by POST or PUT',
+    async (method) => {
+      const { visit, crawl } = await shop()
+      const logins = [await visit('ada', 'POST'), await visit('grace', 'PUT')]
+      await crawl('bot', method)
+      logins.push(await visit('alan', 'POST'))
+
+      expect(await Promise.all(logins.map((read) => read()))).toEqual(['ada', 'grace', 'alan'])
+    },
+  )
+
   test('sessions without data end before an unused one', async () => {
     const { visit, crawl } = await shop()
     const unused = await visit('ada')
-    await crawl('empty')
+    await crawl('empty', 'POST')
 
     expect(await unused()).toBe('ada')
   })

@@ -43,7 +43,8 @@ export interface SessionStoreOptions extends MapOptions {
   readonly maxStaleMs?: number | undefined
   /**
    * Tells whether a stored session has a user. A full store then ends other sessions to make room,
-   * even without `evict`. Default: every session that has data, unless it was never used after its first save.
+   * even without `evict`. Default: every session that has data, unless a GET, HEAD or OPTIONS request has
+   * saved it first, and it was never used since.
    */
   // The type of a session is the application's.
   // oxlint-disable-next-line typescript/no-explicit-any
