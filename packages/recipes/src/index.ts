@@ -112,6 +112,7 @@ export type { ChannelSubscription } from './channels/router.ts'
 export { copyMap, type CopiedKeys } from './map/copy-map.ts'
 export { DirectMap, type DirectMapOptions } from './map/direct/direct-map.ts'
 export { Invalidations } from './map/direct/invalidations.ts'
+export { isKey } from './table/layout.ts'
 export { readMapEntry, readMapPage, type MapPage } from './map/map-page.ts'
 export { openMap } from './map/open-map.ts'
 export {

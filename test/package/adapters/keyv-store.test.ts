@@ -155,19 +155,19 @@ test.each([false, true])(
   },
 )
 
-test('a delete that is refused because its lock is lost spares the value of the next owner', async () => {
+test('a write that is refused because its lock is lost leaves a miss', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
   const [store, next] = [new KeyvConclave(app, 'cache'), await storeAt(group, 1)]
-  const deleting = app.lock('ada', async () => {
+  const setting = app.lock('ada', async () => {
     await group.expireSession(await app.session())
     await next.set('ada', 'of the next owner')
-    await store.delete('ada')
+    await store.set('ada', 'of the former owner')
   })
-  await expect(deleting).rejects.toThrow(/can no longer write/)
+  await expect(setting).rejects.toThrow(/can no longer write/)
   await group.advance(3_000)
 
-  expect(await next.get('ada')).toBe('of the next owner')
+  expect(await next.get('ada')).toBeUndefined()
 })
 
 test('a delete that fails is repeated although an earlier set succeeds after it', async () => {
@@ -184,23 +184,4 @@ test('a delete that fails is repeated although an earlier set succeeds after it'
   await group.advance(3_000)
 
   expect(await store.get('ada')).toBeUndefined()
-})
-
-test('a delete that is repeated after a partition spares what others have set meanwhile', async () => {
-  await using group = await ensemble()
-  const { id } = group.peers.find(({ role }) => role === 'follower')!
-  const store = await storeAt(group, id, { timeoutMs: 500 })
-  const other = await storeAt(group, (id % 3) + 1)
-  group.partition([id])
-  await group.advance(3_000)
-  await other.set('ada', 'old')
-  await other.set('bob', 'old')
-  const deletions = Promise.allSettled([store.delete('ada'), store.delete('bob')])
-  await group.advance(20_000)
-  expect(await deletions).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
-  await other.set('bob', 'new')
-  group.heal()
-  await group.advance(15_000)
-
-  expect(await other.getMany(['ada', 'bob'])).toEqual([undefined, 'new'])
 })

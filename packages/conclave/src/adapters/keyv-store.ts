@@ -1,8 +1,9 @@
 /** A Keyv store backed by an app's maps. Keyv accepts any object with the right methods, so it is not imported. */
-import type { Call, ReadOptions } from '@conclave/core'
-import { CoordinationError, maxTtlMs } from '@conclave/core/internal'
+import type { Call, CoordinationError, ReadOptions } from '@conclave/core'
+import { maxTtlMs } from '@conclave/core/internal'
 import {
   Invalidations,
+  isKey,
   systemClock,
   type App,
   type DirectMap,
@@ -16,16 +17,14 @@ import { requireApp } from '../options/require-app.ts'
 import { RunningClear } from './running-clear.ts'
 
 const optionKeys = ['direct', 'ttlMs', 'maxKeys', 'maxBytes', 'evict', 'read', 'timeoutMs']
-/** The error codes with which a healthy ensemble rejects a value. */
-const refusals: readonly unknown[] = ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED', 'BAD_ARGUMENT', 'BUSY']
-/** The codes after which a deletion is repeated. One that a lost owner has asked for must stay refused. */
-const delays: readonly unknown[] = ['TIMEOUT', 'BUSY']
+
+type StoreMap = SharedMap | DirectMap
 
 /** Options of `KeyvConclave`, beside those of `app.map`. */
 export interface KeyvOptions extends MapOptions {
   /**
    * Uses direct maps, whose values stay in the memory of the processes and can have 16 MiB. A read returns the latest value
-   * or a miss. For caches. Default: false.
+   * or a miss. Default: false.
    */
   readonly direct?: boolean | undefined
   /**
@@ -41,7 +40,7 @@ export interface KeyvOptions extends MapOptions {
 }
 
 /**
- * A store for Keyv: `new Keyv({ store: new KeyvConclave(app, 'cache') })`. Each namespace is a map of its own, with its
+ * A cache for Keyv: `new Keyv({ store: new KeyvConclave(app, 'cache') })`. Each namespace is a map of its own, with its
  * own limits. Give each `Keyv` its own store: Keyv sets the store's `namespace`.
  */
 export class KeyvConclave {
@@ -57,17 +56,17 @@ export class KeyvConclave {
   readonly #options: Omit<KeyvOptions, 'read' | 'timeoutMs'>
   readonly #call: Call
   readonly #readOptions: ReadOptions
-  /** The calls of `set` in flight. One whose value is refused continues with a deletion. */
+  /** The calls of `set` and `delete` in flight. One that fails continues with a deletion. */
   readonly #pending = new PendingWrites()
   /** The latest `clear()` in progress of each namespace. */
   readonly #clears = new Map<string | undefined, RunningClear>()
-  /** The deletions that follow a failed one. A direct map has its own. */
+  /** The deletions that follow failed writes. A direct map has its own. */
   readonly #invalidations = new Invalidations({
     onError: (error, work) => this.#app.reportError(error, work),
   })
   #isKeyv6 = false
   readonly #listeners = new Set<(error: unknown) => void>()
-  #current: { readonly namespace: string | undefined; readonly map: SharedMap | DirectMap }
+  #current: { readonly namespace: string | undefined; readonly map: StoreMap }
 
   /** Creates a store whose maps are named `name`, or `name/namespace`. */
   constructor(app: App, name: string, options?: KeyvOptions) {
@@ -119,7 +118,7 @@ export class KeyvConclave {
 
   /**
    * Stores a value for `ttl` ms: 0 means no TTL, and a negative TTL deletes the key. Keyv 6 passes an absolute expiry
-   * instead, in ms since 1970. If the value is rejected, the old value is deleted: Keyv does not throw, so its caller
+   * instead, in ms since 1970. If the write fails, the old value is deleted: Keyv does not throw, so its caller
    * would keep reading stale data.
    */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
@@ -131,20 +130,7 @@ export class KeyvConclave {
   async #set(key: string, value: unknown, leftMs: number | undefined): Promise<boolean> {
     const ttlMs = leftMs && Math.min(leftMs, maxTtlMs)
     if (ttlMs !== undefined && ttlMs <= 0) return this.delete(key).then(() => true)
-    const map = this.#map
-    const stored = this.#write(key, value, () => map.set(key, value, { ...this.#call, ttlMs }))
-    const writing: Promise<void> = stored.catch(async (error: unknown) => {
-      // A direct map has deleted the key itself.
-      if (this.#options.direct === true) throw error
-      // Skip the deletion if a later `set` of the key is in flight, because that replaces the old value.
-      if (refusals.includes(codeOf(error)) && this.#pending.isLast(key, writing)) {
-        await map.delete(key, this.#call).catch((failure: unknown) => {
-          if (codeOf(failure) !== codeOf(error)) this.#notify(failure)
-        })
-      }
-      throw error
-    })
-    await this.#pending.track(key, writing)
+    await this.#write(key, value, (map) => map.set(key, value, { ...this.#call, ttlMs }))
     return true
   }
 
@@ -161,28 +147,9 @@ export class KeyvConclave {
     )
   }
 
-  /** Removes a key. Returns false if it was absent. If it times out, the deletion follows once writes work again. */
+  /** Removes a key. Returns false if it was absent. If it fails, the deletion follows once writes work again. */
   async delete(key: string): Promise<boolean> {
-    const [map, name, earlier] = [this.#map, this.#mapName, this.#pending.lastOf(key)]
-    try {
-      return await this.#write(key, undefined, () => map.delete(key, this.#call))
-    } catch (error) {
-      const isDue = this.#options.direct !== true && delays.includes(codeOf(error))
-      if (isDue) void this.#deleteLater(name, map as SharedMap, key, earlier)
-      throw error
-    }
-  }
-
-  /** Repeats a failed deletion, unless a later `set` replaces the old value. `earlier` is a `set` that began before it. */
-  async #deleteLater(name: string, map: SharedMap, key: string, earlier: unknown): Promise<void> {
-    for (let set; (set = this.#pending.lastOf(key)) !== undefined;) {
-      const [{ status }] = await Promise.allSettled([set])
-      if (status === 'fulfilled' && set !== earlier) return
-    }
-    // Unlike a direct map, this one may have data that must not be lost.
-    const clear = (): Promise<void> =>
-      Promise.reject(new CoordinationError('LIMIT_EXCEEDED', 'too many deletions wait already'))
-    this.#invalidations.add(name, { delete: map.deleteAsOfNow.bind(map), clear }, key)
+    return this.#write(key, undefined, (map) => map.delete(key, this.#call))
   }
 
   /** Removes several keys. Returns false if one of them was absent. Keyv 6 gets one answer for each key. */
@@ -192,10 +159,19 @@ export class KeyvConclave {
     return this.#isKeyv6 ? (results as never) : results.every(Boolean)
   }
 
-  /** Removes the keys of this namespace. This instance hides them at once, and its later writes wait for the end. */
+  /**
+   * Removes the keys of this namespace. This instance hides them at once, and its later writes wait for the end. If it fails, it is
+   * repeated once writes work again.
+   */
   async clear(): Promise<void> {
-    const [map, { namespace }] = [this.#map, this]
-    const clearing = this.#pending.settled().then(() => map.clear(this.#call))
+    const [map, name, { namespace }] = [this.#map, this.#mapName, this]
+    const clearing = this.#pending
+      .settled()
+      .then(() => map.clear(this.#call))
+      .catch((error: unknown) => {
+        if (this.#options.direct !== true) this.#invalidations.clear(name, map)
+        throw error
+      })
     const clear = new RunningClear(clearing, this.#clears.get(namespace))
     this.#clears.set(namespace, clear)
     // The queued writes begin in the microtasks right after this one, so no new write overtakes them.
@@ -208,6 +184,7 @@ export class KeyvConclave {
   async *iterator(): AsyncIterableIterator<[string, unknown]> {
     const clear = this.#clears.get(this.namespace)
     if (clear === undefined) await this.#pending.settled()
+    if (this.#invalidations.isClearing(this.#mapName)) return
     try {
       const entries = clear ? [...clear.values] : this.#map.entries(this.#readOptions)
       for await (const entry of entries) if (!hasExpired(entry[1])) yield entry
@@ -216,15 +193,32 @@ export class KeyvConclave {
     }
   }
 
-  /** Begins a write, after the `clear()` that is in progress. `value` is `undefined` for a delete. */
-  #write<T>(key: string, value: unknown, write: () => Promise<T>): Promise<T> {
-    return this.#clears.get(this.namespace)?.enqueue(key, value, write) ?? write()
+  /** Writes after the `clear()` that is in progress, and invalidates the key if that fails. `value` is `undefined` for a delete. */
+  #write<T>(key: string, value: unknown, write: (map: StoreMap) => Promise<T>): Promise<T> {
+    const [map, name, clear] = [this.#map, this.#mapName, this.#clears.get(this.namespace)]
+    const written = clear?.enqueue(key, value, () => write(map)) ?? write(map)
+    const writing: Promise<T> = written.catch(async (error: unknown) => {
+      // A later write of the key replaces the old value, or else invalidates it.
+      if (this.#options.direct !== true && isKey(key) && this.#pending.isLast(key, writing)) {
+        this.#invalidations.add(name, map, key)
+        // A read waits for the deletion, within the store's limits.
+        if (codeOf(error) !== 'TIMEOUT') await map.has(key, this.#call).catch(() => undefined)
+      }
+      throw error
+    })
+    return this.#pending.track(key, writing)
   }
 
   #read(method: 'get' | 'has', key: string): Promise<unknown> {
     const options = this.#readOptions
     const [map, clear] = [this.#map, this.#clears.get(this.namespace)]
-    if (clear === undefined) return this.#pending.after(key, () => map[method](key, options))
+    if (clear === undefined) {
+      return this.#pending.after(key, () =>
+        this.#invalidations.isClearing(this.#mapName)
+          ? Promise.resolve(undefined)
+          : map[method](key, options),
+      )
+    }
     const value = clear.values.get(key)
     // Read anyway, so that a read without a quorum fails as at other times.
     return map.has(key, options).then(() => (method === 'get' ? value : value !== undefined))
@@ -244,11 +238,11 @@ export class KeyvConclave {
     for (const listener of this.#listeners) listener(error)
   }
 
-  #open(name: string): SharedMap | DirectMap {
+  #open(name: string): StoreMap {
     return this.#app.mapOfStore(name, this.#options)
   }
 
-  get #map(): SharedMap | DirectMap {
+  get #map(): StoreMap {
     const { namespace } = this
     if (namespace !== this.#current.namespace)
       this.#current = { namespace, map: this.#open(this.#mapName) }

@@ -361,17 +361,6 @@ export class SharedMap<T = unknown> {
     return table.write(what, key, update, options)
   }
 
-  /** @internal A `delete` that may wait for long. It spares a value that anybody has written since this call. */
-  async deleteAsOfNow(key: string, call: Call): Promise<void> {
-    const { clock } = this.#table.reader
-    const calledMs = clock.localMs
-    const apply: Mutation<void>['apply'] = (entry) => {
-      const isNewer = (entry?.writtenMs ?? 0) > clock.latestMs - (clock.localMs - calledMs)
-      return { entry: isNewer ? entry : undefined, result: undefined }
-    }
-    return this.#table.write(`delete of ${this.#name}`, key, { apply, isStrict: true }, call)
-  }
-
   /** @internal Makes this object's writes to a full map evict the values of the highest rank first, and those above 0 even without `evict`. */
   expend(rankOf: (value: T, ageMs: number) => number): void {
     this.#capacity = {

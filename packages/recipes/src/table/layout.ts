@@ -80,6 +80,11 @@ export function checkKey(key: unknown, what: string): void {
   throw new CoordinationError('LIMIT_EXCEEDED', message)
 }
 
+/** Returns true if `checkKey` accepts the key. */
+export function isKey(key: unknown): boolean {
+  return typeof key === 'string' && key.length <= maxKeyLength
+}
+
 /** Returns the key of the entry at a path, or `undefined` if only its data has the key. */
 export function plainKeyOf(path: string): string | undefined {
   const name = path.slice(path.lastIndexOf('/') + 1)
