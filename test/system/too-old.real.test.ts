@@ -98,7 +98,7 @@ test('a replica and a client of 0.11.0 wait beside a replica of this version', a
   const options = { ensemble: pathToFileURL(newFolder()).href, listen: { host } }
   await untilServing(start('current', options))
   const old = [start('old', options), start('old', { ...options, replica: false })]
-  const cause = 'speaks versions 11 to 12 of the protocol, we speak versions 9 to 10'
+  const cause = 'speaks versions 11 to 13 of the protocol, we speak versions 9 to 10'
   await until('both name the versions', () => old.every(({ text }) => text.includes(cause)))
 
   for (const { text } of old) expect(text).not.toMatch(/^start/m)

@@ -18,7 +18,7 @@ import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 
 /** The version of the protocol that these messages make up. It also rises with the formats that a peer's apps can read. */
-export const protocolVersion = 12
+export const protocolVersion = 13
 /** The version of 0.12.0, which tells its clients no version. */
 export const oldestProtocolVersion = 11
 

@@ -21,7 +21,7 @@ export const linkCases: readonly SuiteCase[] = [
       const [atTwo] = two.heard.told
       assert(atOne?.type === 'up' && atTwo?.type === 'up')
       const { protocolVersion, ensembleId, configurationVersion } = atTwo.remote
-      assert.deepEqual([protocolVersion, ensembleId, configurationVersion], [12, 7, 5])
+      assert.deepEqual([protocolVersion, ensembleId, configurationVersion], [13, 7, 5])
       assert.deepEqual([atOne.remote.ensembleId, atOne.remote.configurationVersion], [0, 0])
     },
   },

@@ -1,34 +1,40 @@
 /**
- * Decides when a queue may have format 2, which makes every call of a process of 0.12.0 fail. Replicas tell their version
- * through the ensemble, and clients through their znodes among the app's members.
+ * Decides when a new format may be written, which older processes cannot read. Replicas tell their version through the ensemble,
+ * and clients through their znodes among the app's members.
  *
- * A new queue must also survive a rollback. So the data of the folder `queues` records what the app's processes have seen:
- * - `mixed`: a process of 0.12.0.
- * - `upgraded`: no such process since the folder's `mtime`.
+ * New data must also survive a rollback. So a znode for each format records what the app's processes have seen:
+ * - `mixed`: an older process.
+ * - `upgraded`: no such process since the znode's `mtime`.
  * - `current`: none for an hour, or never.
  */
 import type { ScannedZnode, Session } from '@conclave/core'
-import { childPath, parentOf } from '@conclave/core/internal'
+import { childPath } from '@conclave/core/internal'
 import { protocolOf } from '../group/member.ts'
 import { scanned } from '../support/calls/scanned.ts'
 import { textOf } from './format/stored-json.ts'
 
-/** The first version of the protocol whose processes know format 2. */
-const formatVersion = 12
 const rollbackMs = 3_600_000
 
 export type Rollout = 'mixed' | 'upgraded' | 'current'
 
-/** Looks at the processes of the app that has this folder of queues, and records the result. `nowMs` is the leader's time. */
+export interface GuardedFormat {
+  readonly appPath: string
+  /** The znode that records the rollout. Nothing is recorded while it is missing. */
+  readonly recordPath: string
+  /** The first version of the protocol whose processes read the format. */
+  readonly version: number
+}
+
+/** Looks at the processes of the app, and records the result. `nowMs` is the leader's time. */
 export async function observeRollout(
   session: Session,
-  folder: string,
+  { appPath, recordPath, version: formatVersion }: GuardedFormat,
   nowMs: number,
 ): Promise<Rollout> {
   const latest = { read: 'linearizable' } as const
   const [[group, ...children], record] = await Promise.all([
-    scanned(session, childPath(parentOf(folder), 'members'), 'children', latest),
-    session.find(folder, latest),
+    scanned(session, childPath(appPath, 'members'), 'children', latest),
+    session.find(recordPath, latest),
   ])
   const members = children.filter(({ stat }) => stat.ephemeralOwner !== undefined)
   const versions = [session.commonVersion ?? formatVersion, ...members.map(protocolOf)]
@@ -46,6 +52,6 @@ export async function observeRollout(
   )
     rollout = 'current'
   if (record !== undefined && rollout !== recorded)
-    await session.set(folder, rollout, { version: record.stat.version })
+    await session.set(recordPath, rollout, { version: record.stat.version })
   return rollout
 }

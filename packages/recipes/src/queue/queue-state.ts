@@ -33,6 +33,8 @@ import type { QueueLimits } from './types.ts'
 const maxSampleWidthMs = 50
 /** How often a process looks whether it may store an option that needs the latest format. */
 const upgradePollMs = 30_000
+/** The first version of the protocol whose processes know that format. */
+const latestFormatVersion = 12
 
 /** In which capacity a process loads a queue. An operator stores no option, and does not create the queue. */
 export type Role = 'worker' | 'producer' | 'operator'
@@ -226,7 +228,9 @@ export class QueueState {
 
   /** An app that may not read its members, or not write the record, keeps the older format. */
   async #observeRollout(session: Session): Promise<Rollout> {
-    const observe = () => observeRollout(session, parentOf(this.layout.root), this.estimatedMs)
+    const recordPath = parentOf(this.layout.root)
+    const format = { appPath: parentOf(recordPath), recordPath, version: latestFormatVersion }
+    const observe = () => observeRollout(session, format, this.estimatedMs)
     const rollout = await observe().catch((error: unknown): Rollout => {
       if (codeOf(error) === 'NO_AUTH' || isAboutSize(error)) return 'mixed'
       throw error
