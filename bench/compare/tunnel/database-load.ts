@@ -53,9 +53,9 @@ export function idleRows(): Promise<readonly Row[]> {
   })
 }
 
-const transactions = {
-  'a long transaction': 'SELECT txid_current()',
-  'a long dump': 'LOCK TABLE conclave.objects_mail IN ACCESS SHARE MODE',
+const situations = {
+  'flood: the table': 'SELECT',
+  'flood: the table beside a long transaction': 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT',
 }
 
 export function floodRows(): Promise<readonly Row[]> {
@@ -65,19 +65,18 @@ export function floodRows(): Promise<readonly Row[]> {
     const client = new Client({ connectionString: database.address })
     await client.connect()
     endings.push(() => client.end())
-    await client.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
     const figures: Figure[] = []
-    for (const [title, statement] of Object.entries(transactions)) {
+    for (const [title, statement] of Object.entries(situations)) {
       await client.query(statement)
       const peak = await peakMibDuring(database, rateOfCalls(pair, { operation: 'flood', seconds }))
-      figures.push([`flood: the table beside ${title}`, 'MiB', peak])
+      figures.push([title, 'MiB', peak])
     }
     return figures
   })
 }
 
 async function peakMibDuring(database: PostgresServer, work: Promise<unknown>): Promise<number> {
-  const size = "SELECT pg_total_relation_size('conclave.objects_mail') AS bytes"
+  const size = "SELECT pg_total_relation_size('conclave_objects_mail.objects_mail') AS bytes"
   const ended = work.then(() => true)
   let peakBytes = 0
   do peakBytes = Math.max(peakBytes, Number((await database.query(size))[0]?.['bytes']))

@@ -10,6 +10,7 @@ export type { MemoryTransportOptions, Route } from './memory/memory-transport.ts
 export { MemoryStream } from './memory/memory-stream.ts'
 export { Relay } from './relay/relay.ts'
 export { RelayClient, type RelayAccess } from './relay/relay-client.ts'
+export { maxTableBytes } from './tunnel/limits.ts'
 export { MailboxDenied, type Mailbox, type OpenMailbox } from './tunnel/mailbox.ts'
 export type { Site } from './tunnel/site.ts'
 export { Tunnel, type TunnelDialler, type Visit } from './tunnel/tunnel.ts'

@@ -9,8 +9,13 @@ export const creditBytes = windowBytes / 4
 /** The most recipients of one statement. */
 export const maxLetterCount = 16
 
-/** The sizes of the table at which direct messages stop, and then all connections. Small plans have 1 GB. */
-export const maxTableBytes = { relay: 256 * mib, all: 512 * mib }
+/**
+ * The windows bound the unread letters, but a long transaction keeps the dead ones, which must not fill the disk. A table that
+ * grows is reported from the first size on, and stops direct messages from the second. All connections stop at the third.
+ */
+export const maxTableBytes = { quiet: 256 * mib, relay: 2048 * mib, all: 4096 * mib }
+/** A table counts as growing for this long after it has grown. */
+export const growingMs = 60_000
 
 /** The longest pause between two reads of the mailbox. Without a bell, it is at most a quarter of the time since the last traffic. */
 export const pollMs = { busyReplica: 20, idleReplica: 75, client: 200, dormant: 500, bell: 500 }

@@ -13,15 +13,7 @@ import { systemEntropy, type RandomBytes } from '../entropy.ts'
 import type { Purpose } from '../handshake/hello.ts'
 import { Courier } from './courier.ts'
 import { idBytes, mailboxBytes, type Packet, type Sender } from './letter.ts'
-import {
-  busyMs,
-  keepalive,
-  lingerMs,
-  maxFailingMs,
-  maxTableBytes,
-  pollMs,
-  repeatWarningMs,
-} from './limits.ts'
+import { busyMs, keepalive, lingerMs, maxFailingMs, pollMs, repeatWarningMs } from './limits.ts'
 import { MailboxDenied, type OpenMailbox } from './mailbox.ts'
 import {
   admits,
@@ -31,6 +23,7 @@ import {
   type Site,
   type Standing,
 } from './site.ts'
+import { describeFullTable, TableSize } from './table-size.ts'
 import { TunnelError, TunnelSocket } from './tunnel-socket.ts'
 
 /** What a prober needs from a tunnel. */
@@ -77,13 +70,15 @@ export class Tunnel implements TunnelDialler {
   #disconnectedMs = -Infinity
   /** The time of the last packet that was no heartbeat, and of the last one on a data lane. */
   readonly #trafficMs = { any: -Infinity, data: -Infinity }
-  #tableBytes = 0
+  readonly #tableSize: TableSize
   #keptAliveMs = -Infinity
-  #warned = { key: '', atMs: -Infinity }
+  /** The last warning of each code. */
+  readonly #warned = new Map<string, { readonly key: string; readonly atMs: number }>()
   #closing: Promise<void> | undefined
 
   constructor(options: TunnelOptions) {
     this.#options = options
+    this.#tableSize = new TableSize(options.clock)
     const mailbox = options.directoryId ?? this.#randomHex(mailboxBytes)
     const sender = { mailbox, run: this.#randomHex(idBytes) }
     this.#courier = new Courier(sender, options.openMailbox, options.clock, {
@@ -108,7 +103,7 @@ export class Tunnel implements TunnelDialler {
     const socket = this.#add(this.#randomHex(idBytes), mailbox, { purpose, visit, run: undefined })
     const request = `${purpose} ${visit?.standing ?? 'member'} ${encodeSite(this.#options.site)}`
     if (this.#closing !== undefined) socket.fail('this process is closing')
-    else if (this.#hasRoomFor(purpose)) socket.send('open', Buffer.from(request))
+    else if (this.#tableSize.hasRoomFor(purpose)) socket.send('open', Buffer.from(request))
     else socket.fail(describeFullTable(purpose))
     return asSocket(socket)
   }
@@ -184,7 +179,7 @@ export class Tunnel implements TunnelDialler {
     if (this.#onConnection === undefined) return
     if (!admits(site, decodeSite(theirs), standing === 'guest' ? standing : 'member'))
       return this.#reset(from, packet, `site ${encodeSite(site)}`)
-    if (!this.#hasRoomFor(purpose)) return this.#reset(from, packet, 'full')
+    if (!this.#tableSize.hasRoomFor(purpose)) return this.#reset(from, packet, 'full')
     const facts = { purpose, visit: undefined, run: from.run }
     const socket = this.#add(packet.connection, from.mailbox, facts)
     socket.receive(packet)
@@ -220,16 +215,13 @@ export class Tunnel implements TunnelDialler {
     for (const { socket } of this.#channels.values()) socket.keepAlive()
   }
 
-  #hasRoomFor(purpose: string): boolean {
-    return this.#tableBytes < maxTableBytesFor(purpose)
-  }
-
   #onTableBytes(bytes: number): void {
-    this.#tableBytes = bytes
-    if (bytes < maxTableBytes.relay) return
+    const growth = this.#tableSize.onMeasured(bytes)
+    if (growth !== undefined) this.#warn('CONCLAVE_TUNNEL_BLOATED', growth)
+    if (this.#tableSize.hasRoomFor('relay')) return
     for (const { socket, purpose } of this.#channels.values()) {
-      if (this.#hasRoomFor(purpose)) continue
-      this.#warn(describeFullTable(purpose))
+      if (this.#tableSize.hasRoomFor(purpose)) continue
+      this.#warnOfFailure(describeFullTable(purpose))
       socket.destroy(new TunnelError(describeFullTable(purpose)))
     }
   }
@@ -240,18 +232,22 @@ export class Tunnel implements TunnelDialler {
     const isOver = forMs >= maxFailingMs
     // A client has the reason among those of its wait. Nothing else tells a replica that nobody can reach it here.
     const isDeaf = error instanceof MailboxDenied && this.#options.directoryId !== undefined
-    if (isDeaf || (isOver && this.#connectedCount > 0)) this.#warn(reason)
+    if (isDeaf || (isOver && this.#connectedCount > 0)) this.#warnOfFailure(reason)
     for (const { socket } of this.#channels.values())
       if (isOver || !socket.isConnected) socket.fail(reason)
     return !isOver && !this.#isDormant
   }
 
-  #warn(reason: string): void {
+  #warnOfFailure(reason: string): void {
+    this.#warn('CONCLAVE_TUNNEL_FAILED', `connections through the database fail: ${reason}`)
+  }
+
+  #warn(code: string, message: string): void {
     const { clock, warn } = this.#options
-    const [key, atMs] = [deduplicationKey(reason), clock.nowMs()]
-    if (key === this.#warned.key && atMs - this.#warned.atMs < repeatWarningMs) return
-    this.#warned = { key, atMs }
-    warn('CONCLAVE_TUNNEL_FAILED', `connections through the database fail: ${reason}`)
+    const [key, atMs, last] = [deduplicationKey(message), clock.nowMs(), this.#warned.get(code)]
+    if (key === last?.key && atMs - last.atMs < repeatWarningMs) return
+    this.#warned.set(code, { key, atMs })
+    warn(code, message)
   }
 
   #randomHex(length: number): string {
@@ -263,14 +259,4 @@ export class Tunnel implements TunnelDialler {
 function asSocket(stream: Duplex): Socket {
   // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
   return stream as Socket
-}
-
-function maxTableBytesFor(purpose: string): number {
-  return purpose.startsWith('relay') ? maxTableBytes.relay : maxTableBytes.all
-}
-
-function describeFullTable(purpose: string): string {
-  const limitBytes = maxTableBytesFor(purpose)
-  const what = limitBytes === maxTableBytes.all ? 'all connections' : 'direct messages'
-  return `the table of mailboxes has reached ${limitBytes / 2 ** 20} MiB, so ${what} stop until it shrinks. End the transaction that has read it, such as that of pg_dump, and check that the replicas may TRUNCATE it`
 }

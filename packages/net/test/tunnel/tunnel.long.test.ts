@@ -4,7 +4,7 @@ import { mailboxAddressOf } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Purpose } from '../../src/handshake/hello.ts'
-import { maxTableBytes, windowBytes } from '../../src/tunnel/limits.ts'
+import { growingMs, maxTableBytes, windowBytes } from '../../src/tunnel/limits.ts'
 import { decodeSite } from '../../src/tunnel/site.ts'
 import { Tunnel, type Visit } from '../../src/tunnel/tunnel.ts'
 import { MemoryMailboxes, type CallKind, type Fault } from './memory-mailboxes.ts'
@@ -264,24 +264,47 @@ describe('the cost', () => {
   })
 })
 
-describe('a table that cannot shrink', () => {
-  test('stops direct messages first, then all connections, until it has shrunk', async () => {
+describe('a table with dead rows', () => {
+  const growTo = (bytes: number): Promise<unknown> => ((table.tableBytes = bytes), pass(1_000))
+
+  test('is reported while it grows, long before anything stops', async () => {
+    table.tableBytes = maxTableBytes.quiet
+    const { dialler } = await connected()
+    const relay = await dialler.dial(second, 'relay')
+    expect(dialler.warnings).toEqual([])
+
+    await growTo(maxTableBytes.relay / 2)
+    await pass(2 * growingMs)
+
+    expect(dialler.warnings).toEqual([
+      expect.stringMatching(/^CONCLAVE_TUNNEL_BLOATED: .* 1024 MiB.* stop at 4096 MiB/),
+    ])
+    expect(relay.socket.destroyed).toBe(false)
+  })
+
+  test('stops direct messages first, until it no longer grows', async () => {
+    await growTo(1)
     const { dialler, here } = await connected()
     const relay = await dialler.dial(second, 'relay')
 
-    table.tableBytes = maxTableBytes.relay
-    await pass(1_000)
+    await growTo(maxTableBytes.relay)
     expect([relay.socket.destroyed, here.socket.destroyed]).toEqual([true, false])
-    expect((await dialler.dial(second, 'relay')).error).toMatch('256 MiB, so direct messages stop')
+    expect((await dialler.dial(second, 'relay')).error).toMatch('2048 MiB, so direct messages stop')
 
-    table.tableBytes = maxTableBytes.all
-    await pass(1_000)
+    await pass(growingMs)
+    expect((await dialler.dial(second, 'relay')).socket.destroyed).toBe(false)
+  })
+
+  test('stops all connections at its limit, until it has shrunk', async () => {
+    const { dialler, here } = await connected()
+
+    await growTo(maxTableBytes.all)
+    await pass(2 * growingMs)
     const { send } = table.counts
-    expect((await dialler.dial(second)).error).toMatch('512 MiB, so all connections stop')
+    expect((await dialler.dial(second)).error).toMatch('4096 MiB, so all connections stop')
     expect([here.socket.destroyed, table.counts.send]).toEqual([true, send])
 
-    table.tableBytes = 0
-    await pass(1_000)
+    await growTo(1)
     expect((await dialler.dial(second, 'relay')).socket.destroyed).toBe(false)
   })
 })

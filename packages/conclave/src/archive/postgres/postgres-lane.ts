@@ -61,6 +61,11 @@ export class PostgresLane {
     this.#onConnected = onConnected
   }
 
+  /** True while it has a connection that has logged in. */
+  get isOpen(): boolean {
+    return this.#session?.isUsable === true && this.#session.serverStart !== undefined
+  }
+
   /** Rejects with the errors of `pg`. `signal` cancels the statement on the server. */
   query(statement: Statement, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
     const rows = this.#queue.then(() => this.#run(statement, values, signal))

@@ -12,6 +12,7 @@ import type { PostgresTable } from '../url/postgres-options.ts'
 export type Statements = Readonly<
   Record<
     | 'createTable'
+    | 'stopTruncation'
     | 'publications'
     | 'blockers'
     | 'endBackend'
@@ -48,6 +49,12 @@ export const databaseOrigin = `concat_ws('-',
     (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,
     (SELECT oid FROM pg_database WHERE datname = current_database()))`
 
+/**
+ * The options of each of Conclave's tables. Vacuum would otherwise take an exclusive lock to cut empty pages off. A standby
+ * replays that lock: beside a dump, it applies nothing for 30 s, and then cancels the dump.
+ */
+export const withoutTruncation = '(vacuum_truncate = false, toast.vacuum_truncate = false)'
+
 const columns =
   'prefix text COLLATE "C", key text COLLATE "C", id text NOT NULL, origin text NOT NULL, bytes bytea NOT NULL, PRIMARY KEY (prefix, key)'
 const atKey = 'prefix = $1 AND key = $2'
@@ -67,8 +74,8 @@ function putFencedIn(table: string, version: string): NamedStatement {
   return { name: 'conclave_append', text }
 }
 
-export function statementsFor({ schema, table }: PostgresTable): Statements {
-  const name = `${sqlName(schema)}.${sqlName(table)}`
+export function statementsFor(place: PostgresTable): Statements {
+  const [name, { schema }] = [sqlNameOf(place), place]
   const origin = `concat_ws('-', ${databaseOrigin}, pg_relation_filenode('${name}'))`
   const version = `id || '@' || ${origin}`
   const isRewritten = `starts_with(origin, ${databaseOrigin} || '-') AND split_part(id, '.', 2) = xmin::text`
@@ -87,9 +94,10 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
     // IF NOT EXISTS would need the right to create schemas. Large objects are compressed already.
     createTable: `DO $$ BEGIN
       IF to_regnamespace('${sqlName(schema)}') IS NULL THEN CREATE SCHEMA ${sqlName(schema)}; END IF;
-      CREATE TABLE ${name} (${columns});
+      CREATE TABLE ${name} (${columns}) WITH ${withoutTruncation};
       ALTER TABLE ${name} ALTER bytes SET STORAGE EXTERNAL;
     END $$`,
+    stopTruncation: stopTruncation(place),
     // Those that would include the table, if this session can create it. From version 15, one can also have all tables of a schema.
     publications: `SELECT pubname FROM pg_publication p WHERE ${mayCreate} AND (puballtables OR EXISTS (
       SELECT FROM pg_depend d JOIN pg_depend n USING (classid, objid)
@@ -147,6 +155,26 @@ function onBackends(name: string): Pick<Statements, 'blockers' | 'endBackend'> {
     endBackend: `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
       WHERE pid = $1 AND extract(epoch FROM xact_start)::text = $2`,
   }
+}
+
+/**
+ * Returns a statement that gives the options `withoutTruncation` to a table of an earlier release, or of its dump. The lock for that
+ * delays no reader and no writer. It does nothing if the role does not own the table, or while a vacuum runs.
+ */
+export function stopTruncation(place: PostgresTable): string {
+  const name = sqlNameOf(place)
+  return `DO $$ BEGIN
+    IF EXISTS (SELECT FROM pg_class WHERE oid = to_regclass('${name}') AND pg_has_role(relowner, 'USAGE')
+      AND NOT coalesce(reloptions, '{}') @> '{vacuum_truncate=false}') THEN
+      PERFORM set_config('lock_timeout', '50ms', true);
+      ALTER TABLE ${name} SET ${withoutTruncation};
+    END IF;
+  EXCEPTION WHEN OTHERS THEN NULL;
+  END $$`
+}
+
+export function sqlNameOf({ schema, table }: PostgresTable): string {
+  return `${sqlName(schema)}.${sqlName(table)}`
 }
 
 /** Quotes the name of a role, a database, a schema or a table, for a statement that we run or suggest. */
