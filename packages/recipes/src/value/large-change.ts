@@ -18,12 +18,12 @@ const outOfDate = new Error('the value has changed')
 
 /** What the changes of one value share. */
 export interface LargeParts {
-  readonly writer: ExactWriter
   readonly reader: LargeReader
   readonly chunkBytes: number
 }
 
 export class LargeChange {
+  readonly #writer: ExactWriter
   readonly #parts: LargeParts
   readonly #compute: (content: Content) => Promise<string>
   /** A write whose outcome is unknown. Kept across sessions, so that the change is not applied twice. */
@@ -34,7 +34,12 @@ export class LargeChange {
   #uploadId: string | undefined
 
   /** `compute` returns the new text for the current one. */
-  constructor(parts: LargeParts, compute: (content: Content) => Promise<string>) {
+  constructor(
+    writer: ExactWriter,
+    parts: LargeParts,
+    compute: (content: Content) => Promise<string>,
+  ) {
+    this.#writer = writer
     this.#parts = parts
     this.#compute = compute
   }
@@ -45,7 +50,7 @@ export class LargeChange {
   }
 
   /** Makes the change. If the session ends meanwhile, rejects: call again with a new session. */
-  async write(value: ValueZnode): Promise<void> {
+  async write(value: ValueZnode): Promise<undefined> {
     const { reader } = this.#parts
     try {
       const { text: stored, znode } = await this.#commit(value)
@@ -68,7 +73,7 @@ export class LargeChange {
     }
     for (;;) {
       try {
-        return await this.#parts.writer.write(value.session, change, value.signal)
+        return await this.#writer.write(value.session, change, value.signal)
       } catch (error) {
         this.#inDoubt = change.inDoubt
         if (error !== outOfDate) throw error

@@ -1,5 +1,5 @@
 /**
- * Counts the updates of one value as pending writes, which ownerships wait for. An update runs a function of the
+ * Counts the updates of one znode as pending writes, which ownerships wait for. An update runs a function of the
  * application, and that may itself wait for the lock whose release waits for the update. So while a function is overdue,
  * neither its update nor those queued behind it count.
  */

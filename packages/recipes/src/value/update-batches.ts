@@ -1,5 +1,5 @@
 /**
- * Lets the waiting updates of one value share a write. The update whose turn has come is the *first* of a batch: it runs its
+ * Lets the waiting updates of one znode share a write. The update whose turn has come is the *first* of a batch: it runs its
  * function, then those of the updates behind it, each on the text of the one before, and writes the last text.
  *
  * - A call of a batch settles only after the commit, even if its function has thrown: until then its argument may be stale.
@@ -8,7 +8,7 @@
  */
 import type { AsyncResource } from 'node:async_hooks'
 import { Buffer } from 'node:buffer'
-import { CoordinationError } from '@conclave/core'
+import { CoordinationError, type ReadResult, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { isThenable } from '../support/calls/thenable.ts'
 import { localMsOf, startTimer, type Clock } from '../support/clock.ts'
@@ -25,29 +25,44 @@ const maxBatchCount = 1_000
 /** A larger text ends its batch. So it is written, and the limit of a znode refuses it as it would without a batch. */
 const maxSkippedBytes = 256 * 1_024
 
+/** A `Value` object, as the batches use it. */
+export interface Target {
+  /** A large value adopts only its own writes, so its updates share none with those of another object. */
+  readonly isLarge: boolean
+  createWrite(writer: ExactWriter, compute: (content: Content) => Promise<string>): Write
+  /** Receives the znode after a write with one of this object's updates. */
+  onZnode(znode: ReadResult | undefined, session: Session): void
+}
+
 /** One call of `update`. */
 export interface Update {
+  readonly target: Target
   /** Runs the application's function, and returns the new text. */
   readonly compute: (content: Content) => string | PromiseLike<string>
   /** The async context of the call. */
   readonly caller: AsyncResource
   readonly signal: AbortSignal
   /** Equal for calls that the same events cancel. Only those share a write. */
-  readonly fate: unknown
+  readonly cancelledWith: unknown
 }
 
 /** An exactly-once write of what its `compute` returns. It computes again only when no earlier attempt can take effect. */
 export interface Write {
-  run(signal: AbortSignal): Promise<unknown>
+  /** Returns the znode after the write, unless the value is large. */
+  run(signal: AbortSignal): Promise<Committed | undefined>
   /** Returns true if an attempt may have taken effect. */
   isInDoubt(): boolean
+}
+
+export interface Committed {
+  readonly znode: ReadResult | undefined
+  readonly session: Session
 }
 
 interface BatchParts {
   readonly writer: ExactWriter
   readonly pending: PendingUpdates
   readonly clock: Clock
-  readonly createWrite: (compute: (content: Content) => Promise<string>) => Write
 }
 
 type Result = { readonly text: string } | { readonly error: unknown }
@@ -100,13 +115,14 @@ export class UpdateBatches {
   /** Writes a batch, and returns the text of its first update. */
   async #write(first: Waiter): Promise<string> {
     let text = ''
-    const write = this.#parts.createWrite(async (content) => {
+    const write = first.target.createWrite(this.#parts.writer, async (content) => {
       this.#settle(() => undefined)
       text = await this.#parts.pending.awaitChange(computeFirst(first, content))
       return first.isAlone === true ? text : this.#gather(first, text)
     })
     try {
-      await write.run(first.signal)
+      const committed = await write.run(first.signal)
+      if (committed !== undefined) this.#announce(committed, first.target)
       this.#settle(({ result }) => result)
       return text
     } catch (error) {
@@ -130,7 +146,7 @@ export class UpdateBatches {
     const untilMs = localMsOf(clock) + maxGatherMs
     let text = firstText
     for (const waiter of this.#waiters) {
-      if (waiter.fate !== first.fate || waiter.isAlone === true || waiter.late !== undefined) break
+      if (!mayShare(first, waiter) || waiter.isAlone === true || waiter.late !== undefined) break
       const leftMs = Math.min(untilMs - localMsOf(clock), maxGatherMs)
       if (leftMs <= 0 || this.#taken.length + 1 >= maxBatchCount) break
       if (first.signal.aborted || !maySkip(text)) break
@@ -151,11 +167,22 @@ export class UpdateBatches {
     return text
   }
 
+  /** Lets each object have its update in `current` when the call resolves. */
+  #announce({ znode, session }: Committed, writing: Target): void {
+    const targets = new Set([writing, ...this.#taken.map(({ waiter }) => waiter.target)])
+    for (const target of targets) target.onZnode(znode, session)
+  }
+
   /** Ends the batch. An update without a result waits on. */
   #settle(resultOfTaken: (taken: Taken) => Result | undefined): void {
     for (const taken of this.#taken) taken.settle(resultOfTaken(taken))
     this.#taken = []
   }
+}
+
+function mayShare(first: Update, { target, cancelledWith }: Update): boolean {
+  const areSmall = !first.target.isLarge && !target.isLarge
+  return cancelledWith === first.cancelledWith && (areSmall || target === first.target)
 }
 
 /** Returns the text of a batch's first update. A late run of its function counts if it had the same argument. */

@@ -19,7 +19,7 @@ import { checkFunction } from '../support/option-checks.ts'
 import { inSession, sessionsOf, untilOver, type Sessions } from '../support/calls/sessions.ts'
 import { isInOutage, outageEnd } from '../support/calls/storage-outage.ts'
 import { isThenable } from '../support/calls/thenable.ts'
-import { ExactWriter, type TextChange } from './exact-writer.ts'
+import type { ExactWriter, TextChange } from './exact-writer.ts'
 import { followValue, type Following } from './followers.ts'
 import { LatestState } from '../support/latest-state.ts'
 import { LargeChange, type LargeParts } from './large-change.ts'
@@ -27,8 +27,8 @@ import type { ValueZnode } from './large/chunks.ts'
 import { LargeReader, type Content, type Reading } from './large/large-reader.ts'
 import { chunkBytesBounds, isManifest, maxTextBytes, unset } from './large/manifest.ts'
 import { ValueText, type ValueFormat } from './value-text.ts'
-import { PendingUpdates } from './pending-updates.ts'
-import { UpdateBatches, type Write } from './update-batches.ts'
+import type { Committed, Target, Write } from './update-batches.ts'
+import { ValueWriters } from './value-writers.ts'
 
 /** Options of a value. */
 export interface ValueOptions<T> extends ValueFormat<T> {
@@ -74,9 +74,8 @@ export class Value<T> implements AsyncDisposable {
   readonly #text: ValueText<T>
   readonly #initial: T
   readonly #onInvalid: (error: CoordinationError) => void
-  readonly #writer: ExactWriter
-  readonly #updates: PendingUpdates
-  readonly #batches: UpdateBatches
+  readonly #writers: ValueWriters
+  readonly #target: Target
   readonly #context: { readonly clock: Clock; readonly entropy: Entropy }
   readonly #large: LargeParts | undefined
   #current: T
@@ -103,15 +102,13 @@ export class Value<T> implements AsyncDisposable {
     this.#context = { clock, entropy }
     this.#initial = options.initial
     this.#onInvalid = safely('onInvalid', onInvalid)
-    this.#writer = new ExactWriter(path, clock, entropy)
-    this.#updates = new PendingUpdates(this.#sessions)
-    this.#batches = new UpdateBatches({
-      writer: this.#writer,
-      pending: this.#updates,
-      clock: this.#sessions.clock,
-      createWrite: (compute) => this.#createWrite(compute),
-    })
+    this.#writers = ValueWriters.of(session, this.#sessions)
     this.#large = this.#largePartsOf(options)
+    this.#target = {
+      isLarge: this.#large !== undefined,
+      createWrite: (writer, compute) => this.#createWrite(writer, compute),
+      onZnode: this.#onZnode,
+    }
     this.#text = new ValueText(options, maxTextBytes)
     this.#current = options.initial
   }
@@ -121,8 +118,13 @@ export class Value<T> implements AsyncDisposable {
    * within moments after `ready()`.
    */
   get current(): T {
-    const unwritten = this.#batches.unwrittenText
-    return unwritten === undefined ? this.#current : this.#text.parse(unwritten)
+    const unwritten = this.#writers.unwrittenTextAt(this.#path)
+    try {
+      return unwritten === undefined ? this.#current : this.#text.parse(unwritten)
+    } catch {
+      // The text is from an object with another `format`. It is reported once it is written.
+      return this.#current
+    }
   }
 
   /** Follows the value from now on. Resolves when `current` has every change that was made before the call. */
@@ -139,8 +141,8 @@ export class Value<T> implements AsyncDisposable {
 
   /**
    * Replaces the value with `change(current)`, and returns the new value. If another member is faster, calls `change`
-   * again with the new value. Each update takes effect once, even if a reply is lost. Concurrent updates run in
-   * the order of their calls, and share a write unless they have a `signal` or `timeoutMs`.
+   * again with the new value. Each update takes effect once, even if a reply is lost. The concurrent updates of an app run in
+   * the order of their calls, through any object of this value, and share a write unless they have a `signal` or `timeoutMs`.
    *
    * Rejects with `BAD_ARGUMENT` if the stored text is not valid, unless `change` has no parameter. It also does so if
    * `parse` would not accept the new value. Rejects with `LIMIT_EXCEEDED` if that value is too large, and with the error of
@@ -153,10 +155,11 @@ export class Value<T> implements AsyncDisposable {
       this.#compute(change, content)
     const caller = new AsyncResource('conclave.update')
     const hasOwnEnd = call?.signal !== undefined || call?.timeoutMs !== undefined
-    const fate = hasOwnEnd ? Symbol() : this.#sessions.bindings?.ofWrite()
-    const text = await this.#updates.track(() =>
+    const cancelledWith = hasOwnEnd ? Symbol() : this.#sessions.bindings?.ofWrite()
+    const [writers, path, target] = [this.#writers, this.#path, this.#target]
+    const text = await writers.track(path, () =>
       this.#sessions.writing(this.#name, call, (signal) =>
-        this.#batches.apply({ compute, caller, signal, fate }),
+        writers.apply(path, { target, compute, caller, signal, cancelledWith }),
       ),
     )
     return this.#text.parse(text)
@@ -206,7 +209,6 @@ export class Value<T> implements AsyncDisposable {
       throw badOption('chunkBytes', chunkBytes, 'only a large value has chunks; pass large: true')
     }
     return {
-      writer: this.#writer,
       reader: new LargeReader((reading, session) => this.#adopt(reading, session), this.#onInvalid),
       chunkBytes: integerOption(chunkBytes ?? defaultChunkBytes, 'chunkBytes', chunkBytesBounds),
     }
@@ -224,21 +226,26 @@ export class Value<T> implements AsyncDisposable {
   }
 
   /** Returns a write that waits out an outage, and continues in each new session. */
-  #createWrite(compute: (content: Content) => Promise<string>): Write {
+  #createWrite(writer: ExactWriter, compute: (content: Content) => Promise<string>): Write {
     const sessions = this.#sessions
-    const change = this.#large ? new LargeChange(this.#large, compute) : this.#plainChange(compute)
+    const change = this.#large
+      ? new LargeChange(writer, this.#large, compute)
+      : this.#plainChange(writer, compute)
     return {
       isInDoubt: () => change.isInDoubt(),
       run: async (signal) => {
         if (isInOutage(sessions)) await outageEnd(sessions, sessions.clock, signal)
-        await inSession(sessions, signal, (session) => change.write(this.#znodeIn(session, signal)))
+        return inSession<Committed | undefined>(sessions, signal, (session) =>
+          change.write(this.#znodeIn(session, signal)),
+        )
       },
     }
   }
 
   #plainChange(
+    writer: ExactWriter,
     compute: (content: Content) => Promise<string>,
-  ): Pick<LargeChange, 'write' | 'isInDoubt'> {
+  ): { isInDoubt(): boolean; write(value: ValueZnode): Promise<Committed> } {
     const change: TextChange = {
       apply: (stored = unset) => {
         const content = plainContentOf(stored)
@@ -251,8 +258,8 @@ export class Value<T> implements AsyncDisposable {
     return {
       isInDoubt: () => change.inDoubt !== undefined,
       write: async ({ session, signal }) => {
-        const { znode } = await this.#writer.write(session, change, signal)
-        this.#onZnode(znode, session)
+        const { znode } = await writer.write(session, change, signal)
+        return { znode, session }
       },
     }
   }

@@ -1,7 +1,7 @@
 /** Writers of one counter or value take turns, so that none starves. Times are virtual. */
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 
 const tickets = '/shop/counters/n/writers'
 
@@ -73,6 +73,44 @@ test('a ticket that nobody uses delays the others once, and briefly', async () =
 
   expect(group.nowMs - beganMs).toBeGreaterThan(249)
   expect(group.nowMs - beganMs).toBeLessThan(300)
+})
+
+test('a waiter outlasts several tickets that nobody uses, and spares a later one of the same writer', async () => {
+  await using group = await ensemble()
+  const [app, dead] = await appsOf(group)
+  await app!.counter('n').add()
+  const session = await dead!.session()
+  const take = (name: string) =>
+    session.create(`${tickets}/turn-${name}`, '0', { mode: 'ephemeral' })
+  for (const name of ['a', 'b', 'c', 'd']) await take(name)
+  const beganMs = group.nowMs
+  const adding = app!.counter('n').add()
+  await group.advance(100)
+  await session.delete(`${tickets}/turn-d`)
+  await take('d')
+  await adding
+
+  expect(group.nowMs - beganMs).toBeGreaterThan(749)
+  expect(group.nowMs - beganMs).toBeLessThan(850)
+  expect(await session.children(tickets, { read: 'linearizable' })).toEqual(['turn-d'])
+})
+
+test('a waiter reads each ticket once, however many writes are ahead of it', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const joining = Array.from({ length: 20 }, () =>
+    join(group.peer(1), '/shop', { clock: group.clock }),
+  )
+  const apps = await Promise.all(joining)
+  const values = await Promise.all(apps.map((app) => app.value('v', { initial: 0 })))
+  await values[0]!.update(() => 0)
+  const finds = await Promise.all(apps.map(async (app) => vi.spyOn(await app.session(), 'find')))
+  await Promise.all(values.map((value) => value.update((count) => count + 1)))
+
+  const counts = finds.map(
+    ({ mock }) => mock.calls.filter(([path]) => path.includes('/turn-')).length,
+  )
+  expect(Math.max(...counts)).toBeGreaterThan(0)
+  expect(Math.max(...counts)).toBeLessThanOrEqual(20)
 })
 
 test('an update that throws in its turn gives the turn back', async () => {

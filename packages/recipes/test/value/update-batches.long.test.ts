@@ -195,3 +195,64 @@ describe('an update', () => {
     expect(await value.update(append('b'))).toEqual(['a', 'b'])
   })
 })
+
+describe('updates through different objects of a value', () => {
+  test('share writes in the order of their calls, and each object has its own in current', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const app = await join(group.peer(1), '/app', { clock: group.clock })
+    const values = await Promise.all(
+      Array.from({ length: 50 }, () => app.value('n', { initial: 0 })),
+    )
+    // Without the watch, only the write can set `current`.
+    await Promise.all(values.map((value) => value.close()))
+    const calls = values.map(async (value) => [await value.update((n) => n + 1), value.current])
+
+    expect(await Promise.all(calls)).toEqual(values.map((_, at) => [at + 1, 50]))
+    expect(await (await app.session()).exists('/app/values/n')).toMatchObject({ version: 0 })
+  })
+
+  test('keep the limits and the format of their own object', async () => {
+    await using given = await setUp()
+    const { value, session, group } = given
+    const options = { initial: [] as string[], clock: group.clock }
+    const large = new Value(session, path, { ...options, large: true, chunkBytes: 1_024 })
+    const number = new Value(session, path, {
+      ...options,
+      initial: 0,
+      parse: parseNumber,
+      onInvalid: vi.fn(),
+    })
+    const long = 'b'.repeat(2_000)
+    const calls = [
+      value.update(append('a')),
+      number.update((n) => n + 1).then(() => []),
+      large.update(append(long)),
+      value.update(append('c')),
+    ]
+
+    expect(await outcomes(calls)).toMatchObject([
+      'a',
+      { code: 'BAD_ARGUMENT' },
+      `a${long}`,
+      { code: 'BAD_OPTION' },
+    ])
+  })
+
+  test("do not share one call's abort", async () => {
+    await using given = await setUp()
+    const { value, session, group } = given
+    const twin = new Value(session, path, { initial: [] as string[], clock: group.clock })
+    const stop = new AbortController()
+    const aborted = value.update((list) => (stop.abort(), list), { signal: stop.signal })
+
+    expect(await outcomes([aborted, twin.update(append('b'))])).toMatchObject([
+      { code: 'ABORTED' },
+      'b',
+    ])
+  })
+})
+
+function parseNumber(text: string): number {
+  if (Number.isNaN(Number(text))) throw new Error('no number')
+  return Number(text)
+}

@@ -5,11 +5,13 @@
  * A writer that loses a race creates an ephemeral ticket znode, and every writer waits for older tickets. The queue is
  * advisory: version checks still decide which write succeeds. So a waiter can safely delete a ticket that has timed
  * out, which bounds the delay from a dead process.
+ *
+ * A waiter lists the tickets once, since no later one can get ahead. It then watches only its predecessor, so a write wakes one waiter.
  */
 import { TextDecoder } from 'node:util'
 import type { Session, Transaction } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { link } from '../abort-signals.ts'
+import { link, type LinkedSignal } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { Wakeup } from '../wakeup.ts'
@@ -118,47 +120,67 @@ export class Turn {
 
   /** Waits until no ticket is ahead. Deletes a ticket that stays at the head for longer than its timeout. */
   async #untilFirst(signal: AbortSignal, upTo?: number): Promise<void> {
+    let ahead = await this.#ticketsAhead(signal, upTo)
     // The usual case needs no watch.
-    let first = await this.#firstAhead(signal, upTo)
-    if (first === undefined) return
-    const over = link(signal, this.#session.alive)
+    if (ahead.length === 0) return
+    const head = { czxid: NaN, untilMs: 0 }
+    while (ahead.length > 0) {
+      const over = link(signal, this.#session.alive)
+      try {
+        await this.#untilLastIsGone(ahead, head, over)
+      } finally {
+        over.abort(undefined)
+      }
+      // The predecessor may have left before its turn.
+      const areLeft = await Promise.all(ahead.slice(0, -1).map((one) => this.#exists(one, signal)))
+      ahead = ahead.filter((_, at) => areLeft[at] === true)
+    }
+    if (this.isTaken && (await this.#session.exists(this.#path, { signal })) === undefined)
+      this.#ticket = 'none'
+  }
+
+  /** Watches the last of the tickets, and drops those from the front that have gone. `head` is the deadline of the first. */
+  async #untilLastIsGone(
+    ahead: Ticket[],
+    head: { czxid: number; untilMs: number },
+    { signal }: LinkedSignal,
+  ): Promise<void> {
+    const last = ahead.at(-1) as Ticket
     const wakeup = new Wakeup(this.#clock)
-    over.signal.addEventListener('abort', wakeup.wake)
-    try {
-      const changes = this.#session.watch(this.#folder, { depth: 'children', signal: over.signal })
-      const wakeOnChanges = async (): Promise<void> => {
-        while ((await changes.next()).done !== true) wakeup.wake()
-      }
-      // Without the watch, the timeout of each ticket still ends each wait.
-      wakeOnChanges().catch(() => undefined)
-      let untilMs = this.#clock.now() + first.timeoutMs
-      for (;;) {
-        const next = await this.#firstAhead(signal, upTo)
-        if (next === undefined) return
-        const nowMs = this.#clock.now()
-        const isClockSetBack = untilMs > nowMs + next.timeoutMs
-        if (next.czxid !== first.czxid || isClockSetBack) untilMs = nowMs + next.timeoutMs
-        else if (nowMs >= untilMs) await this.#remove(next, signal)
-        first = next
-        await wakeup.wait(untilMs)
-      }
-    } finally {
-      over.abort(undefined)
-      over.release()
+    signal.addEventListener('abort', wakeup.wake)
+    // Without the watch, the timeout of each ticket still ends each wait.
+    this.#session
+      .watch(last.path, { signal })
+      .next()
+      .then(wakeup.wake, () => undefined)
+    while (await this.#exists(last, signal)) {
+      while (ahead[0] !== last && !(await this.#exists(ahead[0] as Ticket, signal))) ahead.shift()
+      const [first, nowMs] = [ahead[0] as Ticket, this.#clock.now()]
+      const isClockSetBack = head.untilMs > nowMs + first.timeoutMs
+      if (first.czxid !== head.czxid || isClockSetBack)
+        Object.assign(head, { czxid: first.czxid, untilMs: nowMs + first.timeoutMs })
+      if (nowMs >= head.untilMs) await this.#remove(first, signal)
+      // No watch reports when the next ticket becomes the head, from when its timeout counts.
+      else await wakeup.wait(Math.min(head.untilMs, nowMs + ticketTimeout.minMs))
     }
   }
 
+  /** A later ticket of the same writer has the same path. */
+  async #exists({ path, czxid }: Ticket, signal: AbortSignal): Promise<boolean> {
+    return (await this.#session.exists(path, { signal }))?.czxid === czxid
+  }
+
   /**
-   * Returns the oldest ticket, or `undefined` if this write may proceed: its own ticket is the oldest, or is gone. With
-   * `upTo`, considers only tickets up to that zxid, and needs no ticket of its own.
+   * Returns the tickets before this write's own, the oldest first; none if its own is gone. With `upTo`, considers only
+   * tickets up to that zxid, and needs no ticket of its own.
    */
-  async #firstAhead(signal: AbortSignal, upTo?: number): Promise<Ticket | undefined> {
+  async #ticketsAhead(signal: AbortSignal, upTo?: number): Promise<Ticket[]> {
     const names = await this.#session.children(this.#folder, { signal })
     const paths = names.map((name) => childPath(this.#folder, name))
     if (!paths.includes(this.#path)) this.#ticket = 'none'
-    if (upTo === undefined && (paths.length < 2 || !this.isTaken)) return undefined
+    if (upTo === undefined && (paths.length < 2 || !this.isTaken)) return []
     const found = await Promise.all(paths.map((path) => this.#session.find(path, { signal })))
-    const [first] = paths
+    const tickets = paths
       .flatMap((path, at) => {
         const znode = found[at]
         if (znode?.stat.ephemeralOwner === undefined) return []
@@ -168,7 +190,8 @@ export class Turn {
         return [{ path, czxid: znode.stat.czxid, timeoutMs }]
       })
       .sort((a, b) => a.czxid - b.czxid)
-    return first?.path === this.#path ? undefined : first
+    const ownAt = tickets.findIndex(({ path }) => path === this.#path)
+    return ownAt < 0 ? tickets : tickets.slice(0, ownAt)
   }
 
   async #remove({ path }: Ticket, signal: AbortSignal): Promise<void> {
