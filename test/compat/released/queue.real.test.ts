@@ -152,3 +152,25 @@ test('keep waits for the last old process, and then an old one is refused and ch
   await expect(late.queue('q').add(3)).rejects.toThrow(/format 2 .* upgrade Conclave/)
   expect(await queue.counts()).toMatchObject({ waiting: 0, done: 1 })
 })
+
+test('the last release finds the id of a tombstone taken, and deletes it with its whole size', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [old, current] = [await appOf(group, 'old'), await appOf(group, 'new')]
+  const queue = current.queue<string>('q', { maxBytes: 100_000 })
+  const worker = queue.work(() => 'r'.repeat(60_000))
+  const jobs = ['a', 'b', 'c'].map((id) => ({ id, data: 'x'.repeat(3_000), keepMs: 60_000 }))
+  await queue.addAll(jobs)
+  await group.advance(1_000)
+  await worker.stop()
+  const earlier = old.queue<string>('q')
+  earlier.work(() => undefined)
+  await group.advance(1_000)
+
+  expect(await earlier.addAll(jobs)).toMatchObject(jobs.map(() => ({ isNew: false })))
+  expect(await earlier.get('a')).toBeUndefined()
+  await expect(earlier.run('', { id: 'a' })).rejects.toMatchObject({ code: 'RESULT_LOST' })
+  await group.advance(62_000)
+  expect(await queue.counts()).toMatchObject({ done: 0, bytes: 0 })
+  // Only the receipts decide about this size.
+  await expect(queue.add('x'.repeat(99_500))).rejects.toThrow('it holds 0 bytes')
+})

@@ -1,4 +1,4 @@
-/** Warns of the jobs that this process has deleted before their time, to make room. */
+/** Warns of the jobs that this process has evicted before their time, to make room. */
 import { warn } from '@conclave/runtime'
 import { after, link } from '../support/abort-signals.ts'
 import { unbound } from '../support/calls/binding.ts'
@@ -40,7 +40,7 @@ export class DropReports {
     const ageMs = Math.max(0, Math.round(earliestMs - (job.endedMs ?? 0)))
     warn(
       'CONCLAVE_HISTORY_DROPPED',
-      `The ${what} has deleted a finished job after ${ageMs} ms, sooner than keep or keepMs asks. History may fill half of maxBytes, which is ${settings.value.maxBytes}, and gives way to new jobs: keep less, or raise maxBytes.`,
+      `The ${what} has deleted the data and the result of a finished job after ${ageMs} ms, sooner than keep or keepMs asks. They give way to new jobs, but ids that were given to add stay, and can fill maxBytes, which is ${settings.value.maxBytes}: keep less, or raise maxBytes.`,
     )
   }
 

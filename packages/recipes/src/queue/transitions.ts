@@ -2,6 +2,7 @@
  * The life of a job, as pure functions from its stored form to the next. `undefined` means that the job is deleted.
  *
  *     waiting → running → done, failed, or waiting again
+ *     done → tombstone, if the queue lacks room before its id may be freed
  *
  * The hook `onFailed` of a failed job goes through the same steps. Throws and crashes have separate budgets.
  */
@@ -9,6 +10,7 @@ import type { RecordedError } from '../jobs/runs/run-record.ts'
 import {
   attemptOf,
   goneMsOf,
+  idExpiryOf,
   isClaimed,
   keepFailedMs,
   type Job,
@@ -19,6 +21,9 @@ import { savedCountOf, type QueueStep } from './format/step-log.ts'
 /** From this many crashes on, a job is a *suspect*: it waits, and no process runs two suspects at a time. */
 const suspicion = { crashCount: 2, waitMs: 5 * 60_000 }
 const defaultCrashLimit = 3
+/** What a tombstone has instead of its result. A result that is no larger than this stays. */
+const lostResult: RecordedError = { name: 'Error', message: 'it gave way to newer jobs' }
+const maxKeptResultBytes = JSON.stringify(lostResult).length
 
 /** How an attempt has ended. */
 export type End =
@@ -174,6 +179,22 @@ export function discarded(
   keepsId = false,
 ): Job | undefined {
   return isClaimed(job) ? { ...job, fate, keepsId: keepsId || undefined } : undefined
+}
+
+/** Returns what is left of a finished job that gives way to others: a tombstone until its id may be freed, and else nothing. */
+export function evicted(job: Job, nowMs: number): Job | undefined {
+  return nowMs < idExpiryOf(job) ? tombstoneOf(job) : undefined
+}
+
+/** It is still a done job, so a process of 0.13.0 finds its id taken, and counts its size correctly. */
+export function tombstoneOf(job: Job): Job {
+  if (job.isTombstone === true) return job
+  const { at, size, id, group, origin, state, attempts, endedMs, keepMs, isAwaited } = job
+  const { error, resultBytes } = job
+  const isResultLost = error !== undefined || (resultBytes ?? 0) > maxKeptResultBytes
+  const outcome = isResultLost ? { error: lostResult } : { resultBytes }
+  const rest = { at, size, id, group, origin, state, attempts, endedMs, keepMs, isAwaited }
+  return { ...rest, ...outcome, isTombstone: true }
 }
 
 function completed(

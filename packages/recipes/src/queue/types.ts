@@ -330,7 +330,7 @@ export interface QueueCounts {
 
 /** The calls that inspect and repair a queue. None of them stores the queue's options. */
 export interface QueueControl<Data = unknown, Result = unknown> {
-  /** Reads a job with its data and its result. Returns `undefined` if there is none, as after it is done without `keepMs`. */
+  /** Reads a job with its data and its result. Returns `undefined` if there is none, as after it is done without `keepMs`, or if its data has given way to newer jobs. */
   get(id: string, call?: Call): Promise<StoredJob<Data, Result> | undefined>
   /** Reads a page of jobs, without their data. */
   list(options?: JobListOptions): Promise<JobPage>

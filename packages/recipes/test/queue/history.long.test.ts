@@ -41,7 +41,7 @@ describe('history', () => {
     expect([done, bytes <= 100_000]).toEqual([10, true])
     expect(await queue.get(added.at(-1)!.id)).toMatchObject({ state: 'done' })
     expect(await warnings()).toEqual([
-      expect.stringMatching(/queue q has deleted a finished job .* 200000/),
+      expect.stringMatching(/queue q has deleted the data .* 200000/),
     ])
   })
 

@@ -89,6 +89,18 @@ describe('a job in a transaction', () => {
     expect(await queue.get('x')).toMatchObject({ state: 'failed', attempts: 1 })
   })
 
+  test('keeps its id in a history without room only if the caller has given it', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const table = new MemoryOutbox()
+    const queue = (await processOn(group, table)).app.queue('q', { maxBytes: 100_000 })
+    queue.work(() => 'r'.repeat(60_000))
+    await commit(table, queue, 1, { keepMs: 60_000 })
+    await commit(table, queue, 2, { keepMs: 60_000, id: 'given' })
+    await group.advance(5_000)
+
+    expect((await queue.list()).jobs).toMatchObject([{ id: 'given', state: 'done' }])
+  })
+
   test('keeps the order of its key through many moves', async () => {
     await using group = await ensemble({ peers: 1 })
     const table = new MemoryOutbox(7)

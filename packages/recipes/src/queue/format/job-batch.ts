@@ -41,6 +41,8 @@ export interface RetryRules {
 /** What `add` says about a job. */
 export interface JobTerms {
   readonly id?: string | undefined
+  /** True if Conclave has chosen `id`, for a row of the outbox or for a retry. No caller repeats an add with such an id. */
+  readonly hasGeneratedId?: true | undefined
   readonly key?: string | undefined
   /** It does not count against `maxBytes`, because a worker of 0.12.0 would not take that back. */
   readonly group?: string | undefined
@@ -104,6 +106,8 @@ export interface Job extends JobTerms {
   /** The sizes of its attachments, if it has them. */
   readonly dataBytes?: number | undefined
   readonly resultBytes?: number | undefined
+  /** True for a done job that has given way to newer ones, and stays only to hold its id. It has no data (ADR 0106). */
+  readonly isTombstone?: true | undefined
   /** Set for a running job that is deleted when its attempt ends. */
   readonly fate?: 'replaced' | 'removed' | undefined
   /** True if it holds its id despite its `fate`, so that a new job with that id finds it, and waits. Needs format 2. */
@@ -189,14 +193,20 @@ export function isFinished({ state }: Job): boolean {
   return state === 'failed' || state === 'done'
 }
 
+/** Returns true if the data of a job is in the data znode of its batch. */
+export function sharesData({ dataBytes, isTombstone }: Job): boolean {
+  return dataBytes === undefined && isTombstone !== true
+}
+
 /**
- * Returns true if a batch stays only for failed jobs, which can last long, and the data of the jobs that have gone
+ * Returns true if a batch stays only for failed jobs and tombstones, which can last long, and the data that no job needs
  * takes more room than a znode for each of the rest would.
  */
 export function isSparse({ jobs, bytes }: BatchContent): boolean {
-  if (jobs.length === 0 || !jobs.every(({ state }) => state === 'failed')) return false
-  const sharing = jobs.filter(({ dataBytes }) => dataBytes === undefined)
-  return sharing.reduce((sum, { size }) => sum + size + jobOverheadBytes, 0) < bytes
+  const isLasting = ({ state, isTombstone }: Job): boolean =>
+    state === 'failed' || isTombstone === true
+  if (jobs.length === 0 || !jobs.every(isLasting)) return false
+  return jobs.filter(sharesData).reduce((sum, { size }) => sum + size + jobOverheadBytes, 0) < bytes
 }
 
 /** Returns when a job of a batch that was created at `createdMs` is due. */
@@ -224,7 +234,13 @@ export function expiryOf({ state, endedMs = 0, keepMs = 0, isAwaited, expiryMs }
   return endedMs + Math.max(keepMs, isAwaited === true ? keepAwaitedMs : 0)
 }
 
-/** Returns from when a job may be deleted to make room; `Infinity` while it is work. */
+/** Returns the time until which the id of a job must stay taken, even if the queue is full; `-Infinity` if it need not. */
+export function idExpiryOf({ state, id, hasGeneratedId, endedMs = 0, keepMs = 0 }: Job): number {
+  const isKept = state === 'done' && id !== undefined && hasGeneratedId !== true && keepMs > 0
+  return isKept ? endedMs + keepMs : -Infinity
+}
+
+/** Returns from when a job may give way to others; `Infinity` while it is work. */
 export function evictableMsOf(job: Job): number {
   const { state, hook, endedMs = 0, isAwaited } = job
   if (isHistory(job)) return endedMs + (isAwaited === true ? unreadMs : 0)

@@ -50,8 +50,8 @@ export interface QueueLimits {
    */
   readonly perGroup?: QueueGroupLimits | false | undefined
   /**
-   * Keeps finished jobs with their results and ids, such as `{ ms: 86_400_000, count: 5_000 }`. The oldest go sooner if they
-   * fill half of `maxBytes`. `false` removes a stored value. Default: only the jobs with `keepMs` stay.
+   * Keeps finished jobs with their results and ids, such as `{ ms: 86_400_000, count: 5_000 }`. Data and results go sooner if they
+   * fill half of `maxBytes`, but given ids stay. `false` removes a stored value. Default: only the jobs with `keepMs` stay.
    */
   readonly keep?: QueueKeep | false | undefined
 }

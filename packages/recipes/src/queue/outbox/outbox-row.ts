@@ -11,7 +11,8 @@ const format = 1
 /** A job without an id gets the token as its id, because `add` must return one before the job has a place. */
 export function rowOf({ data, ...job }: CheckedJob, token: string): OutboxRow {
   const { id = token } = job.terms
-  const options = JSON.stringify({ format, ...job, terms: { ...job.terms, id } })
+  const hasGeneratedId = job.terms.id === undefined || undefined
+  const options = JSON.stringify({ format, ...job, terms: { ...job.terms, id, hasGeneratedId } })
   return { token, id, options: Buffer.from(options), data }
 }
 

@@ -66,7 +66,7 @@ export async function getJob(reading: Reading, id: string): Promise<StoredJob | 
   for (let missedZxid: number | undefined; ;) {
     const found = await locateJob(reading, id)
     const listed = found && listedJobOf(found.batch, found.job, nowMs)
-    if (found === undefined || listed === undefined) return undefined
+    if (found === undefined || listed === undefined || found.job.isTombstone) return undefined
     const { place, batch, job } = found
     const paths = [dataPathOf(layout, place, job), layout.attachment(place, 'result')]
     const [data, result] = await findEach(session, paths, { signal })

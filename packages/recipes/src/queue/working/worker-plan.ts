@@ -27,6 +27,7 @@ import { dataIn, dataPathOf } from '../reading/batches.ts'
 import {
   claimed,
   ended,
+  evicted,
   mayBePrefetched,
   orphaned,
   type Circumstances,
@@ -50,7 +51,7 @@ export interface PlanResult {
   readonly claims: readonly Claim[]
   /** The jobs and hooks that crashes have failed, as they were claimed, with that error. */
   readonly failed: readonly JobRecord[]
-  /** The history that was deleted for lack of room. */
+  /** The history that was evicted for lack of room. */
   readonly dropped: readonly JobRecord[]
   /** How long the commit took; `undefined` if there was none. */
   readonly commitMs: number | undefined
@@ -261,7 +262,7 @@ export class WorkerPlan implements Plan {
       const job = draft.job(surplus.place)
       // A call of `run` in this transaction may have begun to wait for it.
       if (job === undefined || !isHistory(job) || job.isAwaited !== surplus.job.isAwaited) continue
-      draft.put(surplus.place, undefined)
+      draft.put(surplus.place, surplus.isCutShort ? evicted(job, draft.nowMs) : undefined)
       if (surplus.isCutShort) this.#dropped.push(surplus)
     }
   }

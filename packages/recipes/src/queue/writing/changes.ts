@@ -7,6 +7,7 @@ import {
   holdsId,
   isClaimed,
   isSparse,
+  jobOverheadBytes,
   stateOf,
   weightOf,
   type Job,
@@ -35,7 +36,7 @@ export interface ChangeContext {
   readonly dataOf: (place: JobPlace) => Uint8Array | undefined
   /** Returns the znode that a change names as its `record`; `undefined` if it is missing. */
   readonly recordAt: (path: string) => ReadResult | undefined
-  /** Deletes finished jobs of this size from the draft. */
+  /** Frees this much of the draft's finished jobs. */
   readonly makeRoom: (bytes: number) => Room
   /** Returns the job whose add has rejected although it was stored, if this one repeats it. */
   readonly repeated: (job: CheckedJob) => PlacedJob | undefined
@@ -150,7 +151,7 @@ function fullError(draft: Draft, jobBytes: number, context: ChangeContext): Coor
   const windows = hasWindows
     ? `. So does each group that has started a job within perGroup.rate.windowMs, with ${windowBytes} bytes`
     : ''
-  const message = `${what} has no room for a job of ${jobBytes} bytes: it holds ${bytes + draft.growth.bytes} bytes, and maxBytes is ${maxBytes}; let the workers catch up, or raise maxBytes. Failed jobs count too: retry them, or call clear({ state: 'failed' })${windows}`
+  const message = `${what} has no room for a job of ${jobBytes} bytes: it holds ${bytes + draft.growth.bytes} bytes, and maxBytes is ${maxBytes}; let the workers catch up, or raise maxBytes. Failed jobs count too: retry them, or call clear({ state: 'failed' }). So does the id of each done job, with ${jobOverheadBytes} bytes, until keepMs or keep ends it${windows}`
   return new CoordinationError('LIMIT_EXCEEDED', message)
 }
 
@@ -206,7 +207,19 @@ export function retryJob(id: string): Change<boolean> {
       const priority = draft.batch(found.place.batch)?.priority ?? 0
       const log = draft.takeLog(found.place)
       draft.put(found.place, discarded({ ...found.job, log: undefined }, 'replaced'))
-      const terms = { id: formerId ?? id, key, group, keepMs, retry, trace, after, log }
+      // A job without any id is retried under its place.
+      const hasGeneratedId = (formerId ?? found.job.id) === undefined || found.job.hasGeneratedId
+      const terms = {
+        id: formerId ?? id,
+        hasGeneratedId,
+        key,
+        group,
+        keepMs,
+        retry,
+        trace,
+        after,
+        log,
+      }
       draft.add(data, priority, holder ? takeOver(draft, holder, terms) : terms)
       return true
     },

@@ -11,6 +11,7 @@ import {
   holdsId,
   jobAt,
   batchLimits,
+  sharesData,
   weightOf,
   type Job,
   type JobTerms,
@@ -162,19 +163,21 @@ export class Draft {
     const growthBytes = (next === undefined ? 0 : weightOf(next)) - weightOf(old)
     this.growth.bytes += growthBytes
     if (old.log !== undefined && next?.log === undefined) this.#deleteLog(old.log)
-    if (next !== undefined) {
+    if (old.dataBytes !== undefined && next?.dataBytes === undefined)
+      this.attach(place, 'data', undefined)
+    if (old.resultBytes !== undefined && next?.resultBytes === undefined)
+      this.attach(place, 'result', undefined)
+    if (next === undefined) {
+      batch.jobs.splice(index, 1)
+      this.growth.jobCount -= 1
+    } else {
       batch.jobs[index] = next
       if (next.error !== old.error || next.progress !== old.progress || next.step !== old.step)
         this.#txnBytes += textBytesOf(next)
       else this.#txnBytes += claimBytes
-      return
     }
-    if (old.dataBytes !== undefined) this.attach(place, 'data', undefined)
-    if (old.resultBytes !== undefined) this.attach(place, 'result', undefined)
-    batch.jobs.splice(index, 1)
-    this.growth.jobCount -= 1
-    if (batch.jobs.length > 0) return
-    this.growth.bytes -= batch.bytes
+    if (!batch.jobs.every(({ isTombstone }) => isTombstone)) return
+    this.#freeData(batch)
     const kind = kindOf(batch.priority, old)
     if (this.#open.get(kind) === batch) this.#open.delete(kind)
   }
@@ -182,13 +185,20 @@ export class Draft {
   /** Deletes the data znode of a stored batch, which holds `data`. What its jobs still need moves to attachments. */
   compact(name: string, data: Uint8Array): void {
     const batch = this.#touch(name)
-    for (const job of batch.jobs.filter(({ dataBytes }) => dataBytes === undefined)) {
+    for (const job of batch.jobs.filter(sharesData)) {
       const place = { batch: name, at: job.at }
       this.attach(place, 'data', data.subarray(job.at, job.at + job.size))
       this.put(place, { ...job, dataBytes: job.size })
     }
+    this.#freeData(batch)
+  }
+
+  #freeData(batch: DraftedBatch): void {
     this.growth.bytes -= batch.bytes
     batch.bytes = 0
+    // A worker of 0.13.0 counts `size` as history, and would delete the tombstone for it.
+    for (const [index, job] of batch.jobs.entries())
+      if (job.isTombstone === true && job.size > 0) batch.jobs[index] = { ...job, size: 0 }
   }
 
   /** Writes or deletes an attachment. Call this before `put` notes its size in the job. */

@@ -1,13 +1,20 @@
 /**
- * Makes room for an add that finds the queue full. It deletes the oldest history, and then the oldest jobs that failed over
- * 14 days ago. A producer has no index, so it scans the queue for them. That happens inside the writer, so that no later
+ * Makes room for an add that finds the queue full. It evicts the oldest history, and then the oldest jobs that failed over
+ * 14 days ago. It never frees an id that a caller has asked to keep. A producer has no index, so it scans the queue for them. That happens inside the writer, so that no later
  * add overtakes the one that waits.
  */
 import type { Session } from '@conclave/core'
-import { evictableMsOf, isHistory, weightOf, type JobRecord } from '../format/job-batch.ts'
+import {
+  evictableMsOf,
+  isHistory,
+  weightOf,
+  type JobBatch,
+  type JobRecord,
+} from '../format/job-batch.ts'
 import type { JobPlace } from '../format/layout.ts'
 import type { QueueState } from '../queue-state.ts'
 import { batchesPerRead, forEachBatch } from '../reading/batches.ts'
+import { evicted } from '../transitions.ts'
 import type { Draft } from './draft.ts'
 
 /** A scan keeps `maxCount` candidates. It is good for `minMs`, and for `factor` times its own duration. */
@@ -60,7 +67,7 @@ export class Evictor {
     if (this.#evicted.length > 0) this.#evicted = []
   }
 
-  /** Deletes jobs until the draft has shrunk by `bytes`. It deletes none if all together are too few. */
+  /** Evicts jobs until the draft has shrunk by `bytes`. It evicts none if all together are too few. */
   makeRoom(draft: Draft, bytes: number): Room {
     const targetBytes = draft.growth.bytes - bytes
     const rest = this.#candidates.slice(this.#passedCount)
@@ -73,7 +80,9 @@ export class Evictor {
         this.#passedCount += 1
         const job = draft.job(place)
         if (job === undefined || evictableMsOf(job) > draft.nowMs) continue
-        draft.put(place, undefined)
+        const next = evicted(job, draft.nowMs)
+        if (next === job) continue
+        draft.put(place, next)
         this.#evicted.push({ place, job })
         if (draft.growth.bytes <= targetBytes) return 'made'
       }
@@ -82,7 +91,7 @@ export class Evictor {
     return 'later'
   }
 
-  /** Returns the jobs that the draft has deleted. */
+  /** Returns the jobs that the draft has evicted. */
   onCommitted(): readonly JobRecord[] {
     if (this.#passedCount > 0) this.#candidates.splice(0, this.#passedCount)
     return this.#evicted
@@ -93,19 +102,8 @@ export class Evictor {
     if (!clock.isKnown(session)) await clock.learn(session)
     const { localMs: beganMs, earliestMs } = clock
     const found: Candidate[] = []
-    await forEachBatch(session, layout, { clock: host.sessions.clock }, ({ name, jobs, bytes }) => {
-      const evictable = jobs.filter((job) => evictableMsOf(job) < earliestMs)
-      // The data of a batch is freed with its last job.
-      const dataBytes = evictable.length === jobs.length ? bytes / jobs.length : 0
-      for (const job of evictable) {
-        const place = { batch: name, at: job.at }
-        found.push({
-          place,
-          bytes: weightOf(job) + dataBytes,
-          isHistory: isHistory(job),
-          sinceMs: evictableMsOf(job),
-        })
-      }
+    await forEachBatch(session, layout, { clock: host.sessions.clock }, (batch) => {
+      found.push(...candidatesIn(batch, earliestMs))
     })
     found.sort((a, b) => Number(b.isHistory) - Number(a.isHistory) || a.sinceMs - b.sinceMs)
     this.#candidates = found.slice(0, scanning.maxCount)
@@ -113,6 +111,22 @@ export class Evictor {
     const { localMs } = clock
     this.#scannedUntilMs = localMs + Math.max(scanning.minMs, scanning.factor * (localMs - beganMs))
   }
+}
+
+function candidatesIn({ name, jobs, bytes }: JobBatch, nowMs: number): Candidate[] {
+  const evictable = jobs.filter((job) => evictableMsOf(job) < nowMs && evicted(job, nowMs) !== job)
+  // The data of a batch is freed once only tombstones are left.
+  const freesData = jobs.every((job) => job.isTombstone === true || evictable.includes(job))
+  return evictable.map((job) => {
+    const left = evicted(job, nowMs)
+    const ownBytes = weightOf(job) - (left === undefined ? 0 : weightOf(left))
+    return {
+      place: { batch: name, at: job.at },
+      bytes: ownBytes + (freesData ? bytes / evictable.length : 0),
+      isHistory: isHistory(job),
+      sinceMs: evictableMsOf(job),
+    }
+  })
 }
 
 function bytesOf(candidates: readonly Candidate[]): number {
