@@ -212,6 +212,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       peers: this.#others.reports(members, this.#report()),
       lostSessions: lostSessionsIn(this.#parts?.core),
       ...this.#refusedLinks.status(
+        this.#clock.nowMs(),
         (peer) => isRecovering || hasLeft(peer) || this.#others.isLinked(peer),
       ),
       zookeeper: this.#parts?.driver.clients.ports,
@@ -349,7 +350,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   #onDiscoveryStatus(before: CoreStatus | undefined, { id }: CoreStatus): void {
     if (before?.id !== id) this.onRenumbered()
     const members = this.#view().configuration?.members ?? []
-    this.#refusedLinks.keepOnly((peer) => peer === 0 || members.some((one) => one.id === peer))
+    this.#refusedLinks.keepMembers((peer) => members.some((one) => one.id === peer))
   }
 
   onLink(peer: number, route: Route | null): void {
@@ -372,7 +373,10 @@ export class LocalBackend implements PeerBackend, DriverListener {
   }
 
   onRefused(refusal: LinkRefusal): void {
-    this.#refusedLinks.note(refusal, this.id)
+    const members = this.#parts?.core.configuration?.members ?? this.#options.members
+    const isMissing = (peer: number): boolean =>
+      members.some(({ id }) => id === peer) && !this.#others.isLinked(peer)
+    this.#refusedLinks.note(refusal, { id: this.id, nowMs: this.#clock.nowMs() }, isMissing)
   }
 
   onFailed(error: CoordinationError, flightRecord: readonly string[]): void {

@@ -1,5 +1,9 @@
 /** The choice between direct links and the tunnel. */
+import { mailboxAddressOf } from '@conclave/core/internal'
+import { Prober, Tunnel } from '@conclave/net'
 import { expect, test } from 'vitest'
+import { whyNotReady } from '../../../../packages/conclave/src/peer/monitoring/ready-waits.ts'
+import { waitReasonsOf } from '../../../../packages/conclave/src/peer/monitoring/wait-reasons.ts'
 import { runSeed } from '../random-runs.ts'
 import { newWorld } from '../steps.ts'
 import { RoutedService } from './routed-service.ts'
@@ -78,6 +82,34 @@ test('a replica of another site stays out, and says why', async () => {
 
   expect(replica.peer.status().reason).toMatch('add conclave.site=production to its URL')
   expect(routed.world.leader?.peer.status().members).toHaveLength(2)
+})
+
+test('a script with a wrong secret explains no outage, and the status forgets it', async () => {
+  const routed = await pair('drops')
+  const { world, deployment, mailboxes } = routed
+  const { peer, inside } = world.leader!
+  const { clock } = inside.started.driver
+  const openMailbox = mailboxes.opener({ clock, hasBell: true, faultOf: () => undefined })
+  const site = { name: '', preview: '' }
+  const tunnel = new Tunnel({ site, openMailbox, clock, warn: () => undefined })
+  const asGuest = { standing: 'guest', onAccepted: () => undefined } as const
+  const dial: Tunnel['dial'] = (address, purpose) => tunnel.dial(address, purpose, asGuest)
+  const script = new Prober({ secret: 'a wrong one', clock, tunnel: { dial } })
+  await world.during(script.enter(mailboxAddressOf(peer.status().directoryId!)))
+  await world.during(tunnel.close())
+  await world.advance(3_000)
+
+  deployment.denyBucket(deployment.pods, 'refuses')
+  routed.mailFaultOf = () => 'refuses'
+  for (let second = 0; second < 30; second += 1) {
+    const status = peer.status()
+    expect(status.refusals.join()).toMatch(/an unknown process .* has another secret/)
+    expect(JSON.stringify([waitReasonsOf(status), whyNotReady(status)])).not.toMatch('secret')
+    await world.advance(1_000)
+  }
+
+  await world.advance(60_000)
+  expect(peer.status().refusals.join()).not.toMatch('secret')
 })
 
 test.each([1, 2, 3])('the random run %d of routes passes', async (seed) => {

@@ -265,7 +265,7 @@ export interface Status {
   readonly lostSessions: readonly LostSession[]
   /**
    * Why there is no link to some peers: they cannot be reached, or one side refused the link. Refusals stay
-   * until this peer is ready again.
+   * until this peer is ready again. That of an unknown process, such as a script with a wrong secret, stays for at most 90 s.
    */
   readonly refusals: readonly string[]
   /** @internal The id of the peer in each of `refusals`; 0 for a stranger. */

@@ -65,7 +65,7 @@ export function missingVotersText(
   return `${missing}. ${writes}${risk}. ${remedy}`
 }
 
-/** Omits the refusals of strangers: a peer that serves keeps them for long, and they pause nothing. */
+/** Omits the refusals of observers, which pause nothing. */
 function causeOf(status: Status): string {
   const { refusals, refusedPeers = [] } = status
   const ofVoters = refusals.filter((_, index) =>

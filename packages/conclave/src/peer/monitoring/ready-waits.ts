@@ -5,6 +5,7 @@ import type { Clock } from '@conclave/runtime'
 import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import type { Status } from '../api/peer.ts'
 import { explainedReason } from './explained-reason.ts'
+import { refusalsOfMembers } from './refused-links.ts'
 
 interface ReadyWait {
   readonly resolve: () => void
@@ -65,7 +66,7 @@ export class ReadyWaits {
 
 /** Says why the peer is not ready, as far as it knows. */
 export function whyNotReady(status: Status): string {
-  const { role, phase, silentVoters, refusals, members } = status
+  const { role, phase, silentVoters, members } = status
   const parts = [explainedReason(status)]
   const missing = silentVoters.filter((id) => !members.some((one) => one.id === id && one.hasLeft))
   if (missing.length > 0) {
@@ -76,11 +77,11 @@ export function whyNotReady(status: Status): string {
     })
     parts.push(`no link to voter ${voters.join(', ')}`)
   }
-  parts.push(...refusals)
+  parts.push(...refusalsOfMembers(status))
   return `${parts.join('; ')} (it is ${role}, in ${phase})`
 }
 
-function refusalOf({ refusals }: Status): CoordinationError | undefined {
-  const [first] = refusals
+function refusalOf(status: Status): CoordinationError | undefined {
+  const [first] = refusalsOfMembers(status)
   return first === undefined ? undefined : new CoordinationError('PEER_REFUSED', first)
 }

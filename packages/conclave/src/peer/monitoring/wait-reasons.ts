@@ -7,13 +7,14 @@ import type { Clock } from '@conclave/runtime'
 import type { WaitReason } from '../../platform/wait-reports.ts'
 import type { Status } from '../api/peer.ts'
 import { explainedReason } from './explained-reason.ts'
+import { refusalsOfMembers } from './refused-links.ts'
 import { currentOutageOf, waitsForStorage } from './storage-wait.ts'
 
 const noAnswer =
   'this replica is ready, but no answer comes: check the CPU load and the disks of the replicas'
 
 export function waitReasonsOf(status: Status): readonly WaitReason[] {
-  const { ready, reason, silentVoters, refusals, members, discoveryFailure } = status
+  const { ready, reason, silentVoters, members, discoveryFailure } = status
   if (status.diskFailure !== undefined) return [named(status.diskFailure)]
   if (waitsForStorage(status) && (ready || currentOutageOf(status) !== undefined))
     return [
@@ -32,7 +33,7 @@ export function waitReasonsOf(status: Status): readonly WaitReason[] {
       named(`no link to voter ${String(id)} at ${String(host)}:${String(port)}`),
     )
   // Keep the source port out of the key: it differs for each connection.
-  const refused = refusals.map((text) => ({ key: text.replace(/:\d+(?=[) ])/, ''), text }))
+  const refused = refusalsOfMembers(status).map((text) => ({ key: text.replace(/:\d+(?=[) ])/, ''), text }))
   const failing =
     discoveryFailure === undefined || reason.includes(discoveryFailure)
       ? []
