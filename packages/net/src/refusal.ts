@@ -44,6 +44,8 @@ export const refusalCodes = {
   TOO_MANY_CLIENTS: 18,
   /** The secret was proved, but TLS with its certificate has failed. */
   ENCRYPTION_FAILED: 19,
+  /** One side runs in a preview, or in a duplicated environment, and the other does not run there. */
+  OTHER_ENVIRONMENT: 20,
   /** A reason that only a later version knows. */
   UNKNOWN_REASON: 255,
 } as const
@@ -107,6 +109,7 @@ const learnsMembers = 'this ends once both know the current members'
 const moreReplicas = 'run more replicas, or call join() only once in each process'
 const unchangedBytes =
   'check that no proxy or firewall changes the bytes between the two, and that both runtimes allow TLS 1.3 with Ed25519'
+const separateEnvironments = 'give each preview and environment its own `ensemble`'
 const sameForm = 'restart every peer with discovery, one after the other'
 
 function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: string] {
@@ -158,6 +161,8 @@ function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: str
       return [`${them} was refused: this peer has reached its limit of clients`, moreReplicas]
     case 'ENCRYPTION_FAILED':
       return [`${them} and we could not encrypt the connection${causeOf(facts)}`, unchangedBytes]
+    case 'OTHER_ENVIRONMENT':
+      return [`${them} runs in another preview or environment than we do`, separateEnvironments]
     case 'UNKNOWN_REASON':
       return [`${them} was refused`, 'run the same version on all peers']
   }
@@ -222,6 +227,11 @@ function refusedByThem(facts: RefusalFacts, them: string): [what: string, fix: s
       return [`${them} refused us: it has reached its limit of clients`, moreReplicas]
     case 'ENCRYPTION_FAILED':
       return [`${them} refused us: the connection could not be encrypted`, unchangedBytes]
+    case 'OTHER_ENVIRONMENT':
+      return [
+        `${them} refused us: we run in another preview or environment than it does`,
+        separateEnvironments,
+      ]
     case 'UNREACHABLE':
     case 'UNKNOWN_REASON':
       return [

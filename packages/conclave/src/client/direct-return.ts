@@ -4,6 +4,7 @@ import { formatAddress } from '@conclave/core/internal'
 import { Prober } from '@conclave/net'
 import { realClock as clock, warn } from '@conclave/runtime'
 import type { Protection } from '../options/network-options.ts'
+import { ownEnvironment } from '../options/site.ts'
 import type { KnownReplicas } from './known-replicas.ts'
 import { obstacleOf } from './obstacles.ts'
 
@@ -17,7 +18,12 @@ export function watchForDirectRoute(
   known: KnownReplicas,
   { tls, secret }: Protection,
 ): void {
-  const prober = new Prober({ tls, clock, ...(secret && { secret }) })
+  const prober = new Prober({
+    tls,
+    clock,
+    environment: ownEnvironment(),
+    ...(secret && { secret }),
+  })
   const check = async (): Promise<void> => {
     const { candidates } = known
     const checks = Array.from(candidates.values(), async (address) => {

@@ -134,7 +134,7 @@ test('a client without a secret is told that the route through the database need
   expect(await reasonOf(start, wanted)).toMatch(wanted)
 })
 
-test('U24: a stopped service is started by any site, but by no laptop and no preview', async () => {
+test('U24: a stopped service is started by no laptop and no preview, and by another site only if it declares the move', async () => {
   const { addReplica } = await newService()
   const { app } = await addReplica()
   await app.counter('orders').add(1)
@@ -147,7 +147,23 @@ test('U24: a stopped service is started by any site, but by no laptop and no pre
   vi.unstubAllEnvs()
 
   expect(reason).toMatch(ofPreview)
-  expect(await (await addReplica('elsewhere')).app.counter('orders').add(1)).toBe(2)
+  const ofOtherSite = /add conclave.movedToSite=elsewhere to/
+  expect(await reasonOf((options) => addReplica('elsewhere', options), ofOtherSite)).toMatch(
+    ofOtherSite,
+  )
+  const moved = await addReplica('elsewhere&conclave.movedToSite=elsewhere')
+  expect(await moved.app.counter('orders').add(1)).toBe(2)
+})
+
+test('U25: the client of a preview waits, although the port is open', async () => {
+  const { addReplica, addClient } = await newService()
+  await (await addReplica()).openPort()
+  onTestFinished(() => void vi.unstubAllEnvs())
+  vi.stubEnv('IS_PULL_REQUEST', 'true')
+
+  expect(await reasonOf((options) => addClient('shop', options), /preview/)).toMatch(
+    'is the preview',
+  )
 })
 
 test('a client that takes work before it connects is not admitted, and says why', async () => {

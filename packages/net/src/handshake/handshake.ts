@@ -24,11 +24,14 @@
  * Either side can answer REFUSAL with a reason instead. No other frame is accepted before WELCOME.
  */
 import {
+  areApart,
   assert,
+  excludes,
   isBoundToOther,
   oldestProtocolVersion,
   protocolVersion,
   type EnsembleId,
+  type Environment,
   type PeerId,
 } from '@conclave/core/internal'
 import { createHmac, timingSafeEqual } from 'node:crypto'
@@ -39,7 +42,9 @@ import {
   decodeRefusal,
   encodeHello,
   encodeRefusal,
+  hashed,
   isAnonymous,
+  isClient,
   nonceBytes,
   type Hello,
   type Purpose,
@@ -53,6 +58,8 @@ export const protocolVersions: VersionRange = { min: oldestProtocolVersion, max:
 /** Our side of every handshake. */
 export interface HandshakeSelf {
   readonly identity: Identity
+  /** Without it, this side neither refuses an environment nor is refused for its own. */
+  readonly environment?: Environment | undefined
   readonly versions: VersionRange
   /** A random id of this run of the peer, by which others detect a restart. */
   readonly boot: string
@@ -240,6 +247,7 @@ export class AcceptorHandshake {
     const { identity, versions } = this.#self
     const version = agreeOnVersion(versions, hello.versions)
     if (version === null) return this.#refuse('VERSION_MISMATCH', hello)
+    if (isOfOtherEnvironment(this.#self, hello)) return this.#refuse('OTHER_ENVIRONMENT', hello)
     if (!isAnonymous(hello.purpose)) {
       const refusal = this.#refuseLink(hello)
       if (refusal !== null) return refusal
@@ -291,6 +299,12 @@ function membershipFaultOf(own: Identity, hello: Hello): RefusalCode | null {
   return isBoundToOther(own.configuration, hello.from, hello.directoryId) ? 'REPLACED' : null
 }
 
+/** Returns true if the acceptor must refuse the dialler (U25). A client outside of any preview may visit one, but a replica may not. */
+function isOfOtherEnvironment({ environment }: HandshakeSelf, hello: Hello): boolean {
+  if (environment === undefined || hello.environment === undefined) return false
+  return (isClient(hello.purpose) ? excludes : areApart)(hashed(environment), hello.environment)
+}
+
 /** Returns true if a connection must start TLS. A list of secrets has no empty one. */
 function encrypts({ needsTls, secret }: HandshakeSelf): boolean {
   return needsTls && secret.length > 0
@@ -304,7 +318,7 @@ function introduce(
   self: HandshakeSelf,
   about: { readonly to: PeerId; readonly purpose: Purpose; readonly counter: number },
 ): Hello {
-  const { identity, versions, boot, random } = self
+  const { identity, environment, versions, boot, random } = self
   return {
     versions,
     purpose: about.purpose,
@@ -315,6 +329,7 @@ function introduce(
     incarnation: { boot, counter: about.counter },
     nonce: random(nonceBytes),
     directoryId: identity.directoryId,
+    environment: environment && hashed(environment),
   }
 }
 

@@ -7,11 +7,13 @@
  *
  * Big-endian. These fields are the same in every version. A later version may add bytes after them:
  * earlier versions ignore those bytes, and the proof covers them too. A peer with discovery adds its
- * directory id, 16 bytes.
+ * directory id, 16 bytes. Since 0.14.0, 12 bytes follow: a hash each of the environment's platform, id and preview. They are too
+ * few to pass for a directory id, so the length shows which of the two are there.
  *
  * Clients and relays have the lane of a probe, and differ in `kind`.
  */
-import type { DirectoryId, EnsembleId, PeerId } from '@conclave/core/internal'
+import { hash } from 'node:crypto'
+import type { DirectoryId, EnsembleId, Environment, PeerId } from '@conclave/core/internal'
 import { refusalCodeOf, refusalCodes, type RefusalCode, type VersionRange } from '../refusal.ts'
 
 /**
@@ -50,6 +52,8 @@ export interface Hello {
   readonly incarnation: Incarnation
   readonly nonce: Uint8Array
   readonly directoryId?: DirectoryId | undefined
+  /** The result of `hashed`. `undefined` if the sender does not say, as in 0.13.0. */
+  readonly environment?: Environment | undefined
 }
 
 export const nonceBytes = 32
@@ -59,6 +63,15 @@ const helloBytes = 44 + nonceBytes
 const purposes: readonly Purpose[] = ['liveness', 'data', 'knock', 'probe']
 const kinds: readonly Purpose[] = ['probe', 'client', 'relay', 'relay-client']
 const directoryIdBytes = 16
+const hashBytes = 4
+const environmentBytes = 3 * hashBytes
+const emptyHash = '00'.repeat(hashBytes)
+
+/** Returns an environment that compares like the given one, and has no text that could reach the other side's log. */
+export function hashed({ platform, id, preview }: Environment): Environment {
+  const hashOf = (text: string): string => text && hash('sha256', text).slice(0, 2 * hashBytes)
+  return { platform: hashOf(platform), id: hashOf(id), preview: hashOf(preview) }
+}
 
 export function encodeHello(hello: Hello): Uint8Array {
   const bytes = Buffer.alloc(helloBytes)
@@ -74,7 +87,10 @@ export function encodeHello(hello: Hello): Uint8Array {
   bytes.write(hello.incarnation.boot, 32, bootBytes, 'hex')
   bytes.writeUInt32BE(hello.incarnation.counter, 40)
   bytes.set(hello.nonce, 44)
-  return Buffer.concat([bytes, Buffer.from(hello.directoryId ?? '', 'hex')])
+  const { directoryId = '', environment } = hello
+  const hashes = environment ? [environment.platform, environment.id, environment.preview] : []
+  const optional = directoryId + hashes.map((one) => one || emptyHash).join('')
+  return Buffer.concat([bytes, Buffer.from(optional, 'hex')])
 }
 
 /** Reads a hello. Returns `null` if the sender is not a peer. */
@@ -89,7 +105,6 @@ export function decodeHello(body: Uint8Array): Hello | null {
   const configurationVersion = Number(bytes.readBigUInt64BE(24))
   if (purpose === undefined || versions.min > versions.max) return null
   if (from === 0 && !isAnonymous(purpose)) return null
-  const end = helloBytes + directoryIdBytes
   if (!Number.isSafeInteger(ensembleId) || !Number.isSafeInteger(configurationVersion)) return null
   return {
     versions,
@@ -103,7 +118,21 @@ export function decodeHello(body: Uint8Array): Hello | null {
       counter: bytes.readUInt32BE(40),
     },
     nonce: Uint8Array.prototype.slice.call(body, 44, helloBytes),
-    ...(bytes.length < end ? {} : { directoryId: bytes.toString('hex', helloBytes, end) }),
+    ...decodeOptional(bytes.subarray(helloBytes)),
+  }
+}
+
+function decodeOptional(bytes: Buffer): Pick<Hello, 'directoryId' | 'environment'> {
+  const start = bytes.length < directoryIdBytes ? 0 : directoryIdBytes
+  const hashAt = (index: number): string => {
+    const digits = bytes.toString('hex', start + index * hashBytes, start + (index + 1) * hashBytes)
+    return digits === emptyHash ? '' : digits
+  }
+  return {
+    ...(start > 0 && { directoryId: bytes.toString('hex', 0, start) }),
+    ...(bytes.length >= start + environmentBytes && {
+      environment: { platform: hashAt(0), id: hashAt(1), preview: hashAt(2) },
+    }),
   }
 }
 

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { noEnvironment, type Environment } from '@conclave/core/internal'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { encodeFrame, type Frame } from '../../src/frame.ts'
@@ -27,7 +28,8 @@ interface SelfOptions {
   readonly otherSecrets?: readonly string[]
   readonly versions?: readonly [number, number]
   readonly needsTls?: boolean
-  readonly directoryId?: string
+  readonly directoryId?: string | undefined
+  readonly environment?: Environment | undefined
   /** The directory that its configuration binds the number 3 to. */
   readonly third?: string
 }
@@ -38,6 +40,7 @@ function selfOf(id: number, options: SelfOptions = {}): HandshakeSelf {
   const members = third === undefined ? [] : [{ id: 3, role: 'voter', directoryId: third } as const]
   return {
     identity: { id, ensembleId, configuration: { ensembleId, version: id, members }, directoryId },
+    environment: options.environment,
     versions: { min: versions[0], max: versions[1] },
     needsTls: options.needsTls ?? true,
     tlsFaultOf: () => null,
@@ -536,5 +539,42 @@ describe('a hello', () => {
       theirVersions: { min: 1, max: 9 },
     })
     expect(short.type === 'refused' && short.facts.theirVersions).toBeNull()
+  })
+})
+
+describe('U25: an environment', () => {
+  const [first, second] = ['a', 'b'].map((id) => ({ ...noEnvironment, platform: 'Railway', id }))
+  const preview = { ...noEnvironment, preview: '17' }
+  const directoryId = 'ab'.repeat(16)
+
+  test.each([
+    ['a preview', preview, noEnvironment, false, false],
+    ['the same preview', preview, preview, true, true],
+    ['another preview', { ...preview, preview: '18' }, preview, false, false],
+    ['a visitor of a preview', noEnvironment, preview, false, true],
+    ['a duplicate', second, first, false, false],
+    ['the same', first, first, true, true],
+    ['one that states none', noEnvironment, first, true, true],
+    ['another platform', { ...second!, platform: 'Heroku' }, first, true, true],
+    ['0.13.0, at a preview', undefined, preview, true, true],
+    ['a preview, at 0.13.0', preview, undefined, true, true],
+  ])('decides on the connections of %s', (_, own, service, asPeer, asClient) => {
+    const endOf = (purpose: Purpose): string => {
+      const acceptor = { environment: service, directoryId }
+      const { dialler } = meet({ purpose, dialler: { environment: own }, acceptor })
+      return dialler.type === 'refused' ? dialler.facts.code : dialler.type
+    }
+    const [ofPeer, ofClient] = [asPeer, asClient].map((is) => (is ? 'done' : 'OTHER_ENVIRONMENT'))
+
+    expect((['data', 'liveness', 'relay', 'probe'] as const).map(endOf)).toEqual(
+      Array(4).fill(ofPeer),
+    )
+    expect((['client', 'relay-client'] as const).map(endOf)).toEqual([ofClient, ofClient])
+  })
+
+  test.each([undefined, directoryId])('leaves the directory id %s as it is', (id) => {
+    const { frames } = meet({ dialler: { environment: first, directoryId: id } })
+
+    expect(decodeHello(frames[0]!.body)?.directoryId).toBe(id)
   })
 })

@@ -46,6 +46,11 @@ test.each([
   ['heroku 17', 'heroku 17', true, true],
   ['heroku 17', 'heroku 18', false, false],
   ['heroku 17', 'heroku', false, true],
+  ['railway  Railway a', 'railway  Railway a', true, true],
+  ['railway  Railway a', 'railway  Railway b', false, false],
+  ['railway  Railway a', 'railway', true, true],
+  ['railway', 'railway  Railway b', true, true],
+  ['heroku  Heroku app', 'heroku  Railway a', true, true],
 ])('a replica at "%s" admits "%s" as a member: %s, as a guest: %s', (own, other, ...expected) => {
   const verdicts = (['member', 'guest'] as const).map((standing) =>
     admits(decodeSite(own), decodeSite(other), standing),
@@ -55,5 +60,8 @@ test.each([
 })
 
 test('the site of another process cannot write a line into a log', () => {
-  expect(decodeSite('a\nb\u001b[0m c d')).toEqual({ name: 'a?b??0m', preview: 'c' })
+  expect(decodeSite('a\nb\u001b[0m c d')).toEqual({
+    name: 'a?b??0m',
+    environment: { preview: 'c', platform: 'd', id: '' },
+  })
 })

@@ -217,7 +217,7 @@ describe('a dial', () => {
 
   test.each([
     ['render', 'at the site render, and the service at the site heroku.*add conclave.site=heroku'],
-    ['heroku 17', 'part of the preview 17, and the service of no preview'],
+    ['heroku 17', 'in the preview 17, and the service in no preview'],
   ])('from "%s" is refused with the reason, and wakes no replica', async (site, reason) => {
     const acceptor = new Process(second)
 

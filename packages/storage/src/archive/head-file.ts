@@ -83,11 +83,18 @@ function isProfile(profile: unknown): boolean {
   if (!isRecord(profile)) return false
   const { epoch, replicaCount, holdMs = 0, graceMs = 0, fingerprints, members = [], site } = profile
   if (site !== undefined && !(isRecord(site) && typeof site['name'] === 'string')) return false
+  if (profile['environment'] !== undefined && !isEnvironment(profile['environment'])) return false
   if (!Array.isArray(members) || !members.every(isRegistration)) return false
   return (
     [epoch, replicaCount, holdMs, graceMs].every(Number.isSafeInteger) &&
     Array.isArray(fingerprints)
   )
+}
+
+function isEnvironment(environment: unknown): boolean {
+  if (!isRecord(environment)) return false
+  const { platform, id, preview } = environment
+  return [platform, id, preview].every((text) => typeof text === 'string')
 }
 
 function isHead({

@@ -3,7 +3,7 @@
  * Only the sockets of TCP and the table of mailboxes are simulated.
  */
 import type { Route } from '@conclave/core/internal'
-import { openTcpTransport, Tunnel } from '@conclave/net'
+import { openTcpTransport, Tunnel, type Site } from '@conclave/net'
 import { Random } from '@conclave/sim'
 import { pageCodec } from '@conclave/storage'
 import type { Dependencies } from '../../../../packages/conclave/src/peer/start-peer.ts'
@@ -24,13 +24,18 @@ export interface Hosting {
   readonly sharesAddress: boolean
 }
 
+export const production: Site = {
+  name: 'production',
+  environment: { platform: 'Railway', id: 'first', preview: '' },
+}
+
 export class RoutedService {
   readonly world: World
   readonly deployment: Deployment
   readonly mailboxes = new MemoryMailboxes()
   mailFaultOf: (pod: Pod, kind: CallKind) => Fault | undefined = () => undefined
-  /** Returns the name of the site of a pod that starts. */
-  siteOf: (pod: Pod) => string = () => 'production'
+  /** Returns where a pod runs that starts. */
+  siteOf: (pod: Pod) => Site = () => production
   readonly #network: DirectNetwork
   readonly #hosting: Hosting
   readonly #random: Random
@@ -76,13 +81,15 @@ export class RoutedService {
 
   #networkOf(pod: Pod, { clock, warn }: Dependencies): Partial<Dependencies> {
     const { hasBell, sharesAddress } = this.#hosting
+    const site = this.siteOf(pod)
+    const { environment } = site
     const random = (length: number): Uint8Array =>
       Uint8Array.from({ length }, () => this.#random.integer(0, 255))
     const openTransport: Dependencies['openTransport'] = (identity, listener, announce) => {
       const faultOf = (kind: CallKind): Fault | undefined => this.mailFaultOf(pod, kind)
       const tunnel = new Tunnel({
         directoryId: identity.directoryId,
-        site: { name: this.siteOf(pod), preview: '' },
+        site,
         openMailbox: this.mailboxes.opener({ clock, hasBell, faultOf }),
         clock,
         random,
@@ -104,9 +111,17 @@ export class RoutedService {
       }
       const parsePage = (bytes: Uint8Array) => pageCodec.parse(bytes)
       const fixed = { listen: null, peers: [], silentPeerMs: 1_000, parsePage }
-      const options = { ...fixed, identity, announce, clock, random, tunnel: bothRoutes }
+      const options = {
+        ...fixed,
+        identity,
+        environment,
+        announce,
+        clock,
+        random,
+        tunnel: bothRoutes,
+      }
       return openTcpTransport(options, listener)
     }
-    return { tunnel: 'open', openTransport }
+    return { tunnel: 'open', site: site.name, environment, openTransport }
   }
 }

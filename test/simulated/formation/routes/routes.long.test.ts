@@ -1,5 +1,5 @@
 /** The choice between direct links and the tunnel. */
-import { mailboxAddressOf } from '@conclave/core/internal'
+import { mailboxAddressOf, noEnvironment } from '@conclave/core/internal'
 import { Prober, Tunnel } from '@conclave/net'
 import { expect, test } from 'vitest'
 import { whyNotReady } from '../../../../packages/conclave/src/peer/monitoring/ready-waits.ts'
@@ -73,43 +73,35 @@ test('two followers replace a direct link that has fallen silent', async () => {
   expect(routed.routes.filter((one) => one === 'database')).toHaveLength(2)
 })
 
-test('a replica of another site stays out, and says why', async () => {
-  const routed = await pair('drops')
-  routed.siteOf = () => 'laptop'
-
-  const { replica } = await routed.deployment.service.add()
-  await routed.world.advance(10_000)
-
-  expect(replica.peer.status().reason).toMatch('add conclave.site=production to its URL')
-  expect(routed.world.leader?.peer.status().members).toHaveLength(2)
-})
-
 test('a script with a wrong secret explains no outage, and the status forgets it', async () => {
-  const routed = await pair('drops')
+  const routed = await pair(undefined)
   const { world, deployment, mailboxes } = routed
   const { peer, inside } = world.leader!
   const { clock } = inside.started.driver
   const openMailbox = mailboxes.opener({ clock, hasBell: true, faultOf: () => undefined })
-  const site = { name: '', preview: '' }
+  const site = { name: '', environment: noEnvironment }
   const tunnel = new Tunnel({ site, openMailbox, clock, warn: () => undefined })
   const asGuest = { standing: 'guest', onAccepted: () => undefined } as const
   const dial: Tunnel['dial'] = (address, purpose) => tunnel.dial(address, purpose, asGuest)
   const script = new Prober({ secret: 'a wrong one', clock, tunnel: { dial } })
-  await world.during(script.enter(mailboxAddressOf(peer.status().directoryId!)))
-  await world.during(tunnel.close())
-  await world.advance(3_000)
+  const tryToConnect = async (): Promise<void> => {
+    await world.during(script.enter(mailboxAddressOf(peer.status().directoryId!)))
+    await world.advance(3_000)
+    expect(peer.status().refusals.join()).toMatch(/an unknown process .* has another secret/)
+  }
 
+  await tryToConnect()
+  await world.advance(90_000)
+  expect(peer.status().refusals).toEqual([])
+
+  await tryToConnect()
   deployment.denyBucket(deployment.pods, 'refuses')
-  routed.mailFaultOf = () => 'refuses'
-  for (let second = 0; second < 30; second += 1) {
+  for (let second = 0; second < 15; second += 1) {
     const status = peer.status()
-    expect(status.refusals.join()).toMatch(/an unknown process .* has another secret/)
     expect(JSON.stringify([waitReasonsOf(status), whyNotReady(status)])).not.toMatch('secret')
     await world.advance(1_000)
   }
-
-  await world.advance(60_000)
-  expect(peer.status().refusals.join()).not.toMatch('secret')
+  await world.during(tunnel.close())
 })
 
 test.each([1, 2, 3])('the random run %d of routes passes', async (seed) => {

@@ -46,9 +46,11 @@ export interface ArchiveLocation {
   readonly applicationSchema?: string
   /** Accepts data that has another secret or schema. A replica that waits for that prints the value. */
   readonly adopt?: string
+  /** Lets a replica at this site, or in this environment, start a service that has run elsewhere. A replica that waits for that prints the value. */
+  readonly movedToSite?: string
 }
 
-const commonSettings = ['keepDays', 'adopt']
+const commonSettings = ['keepDays', 'adopt', 'movedToSite']
 const defaultKeepDays = 3
 const defaultAppendsPerSecond = 4
 /** A database has backups of its own, and its space costs more. */
@@ -195,7 +197,7 @@ function bucketLocationOf(
   const keepMs = keepMsOf(url.searchParams.get('keepDays') ?? defaultKeepDays, refuse)
   const label = `${url.protocol}//${url.host}${url.pathname}`
   const place = placeOf(url, refuse)
-  const common = { label, place, keepMs, ...adoptionIn(url.searchParams.get('adopt'), refuse) }
+  const common = { label, place, keepMs, ...declarationsIn(new Map(url.searchParams), refuse) }
   if (place.type === 'file') return common
   const appendsPerSecond = Number(
     url.searchParams.get('appendsPerSecond') ?? defaultAppendsPerSecond,
@@ -216,20 +218,22 @@ function tableLocationOf(text: string, known: readonly string[], refuse: Refuse)
   const place = postgresTableOf(url, refuse)
   const identity = {
     applicationSchema: applicationSchemaIn(url),
-    ...adoptionIn(own.get('adopt'), refuse),
+    ...declarationsIn(own, refuse),
   }
   return { label: labelOfTable(place), place, keepMs, ...identity }
 }
 
-function adoptionIn(
-  adopt: string | null | undefined,
+function declarationsIn(
+  settings: ReadonlyMap<string, string>,
   refuse: Refuse,
-): Pick<ArchiveLocation, 'adopt'> {
-  if (adopt === null || adopt === undefined) return {}
-  if (/^[\da-f]{8}$/.test(adopt)) return { adopt }
-  return refuse(
-    'adopt must have the eight characters that a replica prints when it starts without that setting',
-  )
+): Pick<ArchiveLocation, 'adopt' | 'movedToSite'> {
+  const [adopt, movedToSite] = [settings.get('adopt'), settings.get('movedToSite')]
+  const printed = 'that a replica prints when it starts without that setting'
+  if (adopt !== undefined && !/^[\da-f]{8}$/.test(adopt))
+    refuse(`adopt must have the eight characters ${printed}`)
+  if (movedToSite !== undefined && !/^[\w.-]{1,64}(\/[\w.-]{1,64})?$/.test(movedToSite))
+    refuse(`movedToSite must have the value ${printed}, such as 'heroku/app'`)
+  return { ...(adopt && { adopt }), ...(movedToSite && { movedToSite }) }
 }
 
 function keepMsOf(given: string | number, refuse: Refuse): number {

@@ -27,12 +27,11 @@ export function peerTunnelOf(
   const database = databaseOf(options)
   if (!database || !network || !(objects instanceof PostgresObjectStore)) return { use: undefined }
   const site = siteOf(database)
-  const recorded = { name: site.name, isPreview: site.preview !== '' }
   if (!protectsTunnel(network))
-    return { use: { advice: `${ifIsolated} give all of them a secret` }, site: recorded }
-  const advice = `${ifIsolated} this process runs on no known platform, or with NODE_ENV=development or test. So give it the service's conclave.site in its URL, but not on a laptop. If the service has none, stop all replicas, and give each the same conclave.site=NAME`
+    return { use: { advice: `${ifIsolated} give all of them a secret` }, site: site.name }
+  const advice = `${ifIsolated} this process runs on no known platform, or with NODE_ENV=development or test. So give it the service's conclave.site in its URL, but not on a laptop. If the service has none, stop all replicas, and give each the same conclave.site=NAME&conclave.movedToSite=NAME`
   return {
-    site: recorded,
+    site: site.name,
     use: site.name === '' ? { advice } : 'open',
     open: (directoryId) =>
       new Tunnel({

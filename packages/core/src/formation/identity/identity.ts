@@ -6,21 +6,15 @@
  *
  * Invariant U22: a process without the service's data joins or restores only with its secret, its schema and its current storage.
  * What a head does not record matches anything. test/simulated/model/identity.pml checks the rule.
- *
- * Invariant U24: without the service's data, a laptop or a preview does not start a service that has run on a server.
+ * strangers.ts has the rules about where a process runs.
  */
 import type { Announcement } from '../../step/announcement.ts'
-import type {
-  ArchiveOptions,
-  Head,
-  HeadReading,
-  OwnIdentity,
-  Withheld,
-} from '../../step/archive.ts'
+import type { Head, HeadReading, OwnIdentity, Withheld } from '../../step/archive.ts'
 import { Hasher } from '../../tree/digest.ts'
-import { ownerOf, profileOf, type OwnData } from '../archive/head/own-data.ts'
+import { isOwners, ownerOf, profileOf, type OwnData } from '../archive/head/own-data.ts'
 import { isAhead, reachOf } from '../archive/head/reach.ts'
-import type { Difference, Stranger } from '../support/identity-reasons.ts'
+import type { Difference } from '../support/identity-reasons.ts'
+import { otherEnvironmentOf } from './strangers.ts'
 
 type Found = Extract<HeadReading, { readonly version: string }>
 
@@ -43,26 +37,6 @@ export function differenceOf(head: Head, own: OwnIdentity): Difference | null {
 /** The same for a replica. A directory with the owner's data replaces the proof of both. */
 export function differenceWithData(head: Head, own: OwnIdentity, data: OwnData): Difference | null {
   return isOwners(data, head) ? null : differenceOf(head, own)
-}
-
-/**
- * Returns why a replica may not claim the head, by where it runs. Any site may follow another, so that a service can move. A
- * stranger would not only run the service's jobs, but also keep out the replicas that it cannot reach.
- */
-export function strangerAt(
-  { head, inherited }: Found,
-  { site: own, origin }: Pick<ArchiveOptions, 'site' | 'origin'>,
-  data: OwnData,
-): Stranger | null {
-  const { site, origin: ownersOrigin } = profileOf(head) ?? {}
-  const isCopy = inherited === true && ownersOrigin !== origin
-  if (own === undefined || site === undefined || isCopy || isOwners(data, head)) return null
-  if (own.isPreview && !site.isPreview) return { type: 'preview' }
-  return own.name === '' && site.name !== '' ? { type: 'no-site', site: site.name } : null
-}
-
-function isOwners({ ensembleId, lineage }: OwnData, head: Head): boolean {
-  return [ensembleId, ...lineage].includes(ownerOf(head))
 }
 
 export function lacksSecretOf(head: Head, { fingerprintsFor }: OwnIdentity): boolean {
@@ -111,6 +85,9 @@ export class IdentityCheck {
     if (this.#last !== undefined && isRenewalOf(this.#last, head)) this.#provenRoute = route
     this.#last = head
     if (head.movedTo !== undefined || differenceOf(head, this.#own) !== null)
+      return withhold(reading, 'refused')
+    // A release that states no environment in its handshake could not refuse this process itself.
+    if (!differs(this.#own.route, route) && otherEnvironmentOf(head, this.#own) !== null)
       return withhold(reading, 'refused')
     // A database tells which heads it has inherited. Any other is a fresh write.
     const isProven = this.#isDatabase || route === this.#provenRoute

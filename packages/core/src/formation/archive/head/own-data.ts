@@ -73,6 +73,11 @@ export function ownerOf({ lineage }: Head): EnsembleId {
   return lineage.at(-1) ?? 0
 }
 
+/** Returns true if the data is that of the head's owner, or descends from it. */
+export function isOwners({ ensembleId, lineage }: OwnData, head: Head): boolean {
+  return [ensembleId, ...lineage].includes(ownerOf(head))
+}
+
 /** Returns the last of the owner's writes that the head names, or 0. */
 export function savedUpToIn(head: Head): Zxid {
   const { chain, uploader, generation } = head

@@ -14,12 +14,8 @@ import type { EnsembleId } from '../../../ids.ts'
 import type { Random } from '../../../random.ts'
 import type { ArchiveOptions, Head, Seed } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
-import {
-  adoptionOf,
-  differenceWithData,
-  lacksSecretOf,
-  strangerAt,
-} from '../../identity/identity.ts'
+import { adoptionOf, differenceWithData, lacksSecretOf } from '../../identity/identity.ts'
+import { strangerAt } from '../../identity/strangers.ts'
 import { recoveredIdOf } from '../../recovery/epochs.ts'
 import { sessionMarginMs } from '../../support/timing.ts'
 import type { HeadAccess } from '../head/head-access.ts'

@@ -5,6 +5,7 @@ import type { Replica } from '../../../state/replica.ts'
 import type { ArchiveOptions, Head, HeadPairing } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { Zab } from '../../../zab/zab.ts'
+import { whereaboutsAfter } from '../../identity/strangers.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import { keptGraceOf, type OwnData } from '../head/own-data.ts'
 import { paceOf, sessionGraceMs } from '../support/timing.ts'
@@ -56,7 +57,7 @@ export function renewedHead(
     route: options.route,
     ...(options.isRegistry && { leader: state.options.formation?.directoryId }),
     ...(options.isDatabase && { origin: options.origin }),
-    site: options.site,
+    ...whereaboutsAfter(head, options),
     members: state.options.formation && roster.members,
     renewedAtMs: Math.floor(wallMs()),
     savedUpToMs: Math.floor(savedUpToMs),
