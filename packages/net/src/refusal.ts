@@ -109,7 +109,7 @@ const learnsMembers = 'this ends once both know the current members'
 const moreReplicas = 'run more replicas, or call join() only once in each process'
 const unchangedBytes =
   'check that no proxy or firewall changes the bytes between the two, and that both runtimes allow TLS 1.3 with Ed25519'
-const separateEnvironments = 'give each preview and environment its own `ensemble`'
+const ownEnsembles = 'give each preview and environment its own `ensemble`'
 const sameForm = 'restart every peer with discovery, one after the other'
 
 function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: string] {
@@ -162,7 +162,7 @@ function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: str
     case 'ENCRYPTION_FAILED':
       return [`${them} and we could not encrypt the connection${causeOf(facts)}`, unchangedBytes]
     case 'OTHER_ENVIRONMENT':
-      return [`${them} runs in another preview or environment than we do`, separateEnvironments]
+      return [`${them} runs in another preview or environment than we do`, ownEnsembles]
     case 'UNKNOWN_REASON':
       return [`${them} was refused`, 'run the same version on all peers']
   }
@@ -228,10 +228,7 @@ function refusedByThem(facts: RefusalFacts, them: string): [what: string, fix: s
     case 'ENCRYPTION_FAILED':
       return [`${them} refused us: the connection could not be encrypted`, unchangedBytes]
     case 'OTHER_ENVIRONMENT':
-      return [
-        `${them} refused us: we run in another preview or environment than it does`,
-        separateEnvironments,
-      ]
+      return [`${them} refused us: we run in another preview or environment`, ownEnsembles]
     case 'UNREACHABLE':
     case 'UNKNOWN_REASON':
       return [

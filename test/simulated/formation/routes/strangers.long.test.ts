@@ -2,6 +2,7 @@
 import { noEnvironment, type Environment } from '@conclave/core/internal'
 import type { Site } from '@conclave/net'
 import { expect, test } from 'vitest'
+import type { Pod } from '../recovery/service.ts'
 import { ownersIn } from '../registry/steps.ts'
 import { newWorld } from '../steps.ts'
 import { production, RoutedService } from './routed-service.ts'
@@ -21,11 +22,11 @@ async function serving(firewall: 'drops' | undefined, site = production): Promis
   return routed
 }
 
-function addAt(routed: RoutedService, site: Site, policy = {}) {
+function addAt(routed: RoutedService, site: Site): Promise<Pod> {
   const { port } = routed.deployment.service.pods.at(-1) ?? { port: 0 }
   const { siteOf } = routed
   routed.siteOf = (pod) => (pod.port > port ? site : siteOf(pod))
-  return routed.deployment.service.add(policy)
+  return routed.deployment.service.add()
 }
 
 test.each([
@@ -44,13 +45,14 @@ test.each([
   async ({ site, firewall, beside, after }) => {
     const routed = await serving(firewall)
     const { world, deployment } = routed
-    const { pods } = deployment
     const { replica } = await addAt(routed, site)
     await world.advance(10_000)
+    const second = await addAt(routed, production)
+    await world.until('the second replica', () => second.replica.isReady, 6_000)
     expect(replica.peer.status().reason).toMatch(beside)
-    expect(world.leader?.peer.status().members).toHaveLength(1)
+    expect(world.leader?.peer.status().members).toHaveLength(2)
 
-    await deployment.retire(pods)
+    await deployment.retire(deployment.pods.filter((pod) => pod.replica !== replica))
     await world.advance(90_000)
     expect(replica.peer.status().reason).toMatch(after)
     expect(ownersIn(deployment)).toHaveLength(1)
