@@ -73,5 +73,5 @@ test('doctor passes at the site of the service, and explains a refused one', asy
   vi.stubEnv('HEROKU_PR_NUMBER', '7')
   onTestFinished(() => void vi.unstubAllEnvs())
   const preview = await doctor('&conclave.site=shop')
-  expect(preview.out).toMatch(/FAIL +round trip.*\n.*fails too: .*part of the preview 7/)
+  expect(preview.out).toMatch(/FAIL +round trip.*\n.*fails too: .*runs in the preview 7/)
 })
