@@ -38,7 +38,7 @@ test.each([
   [{ ensemble: 's3://bucket/shop?regoin=eu' }, "Write 's3://bucket/shop?region=eu'"],
   [
     { ensemble: 's3://bucket/shop?colour=red' },
-    'only these exist: keepDays, adopt, endpoint, region',
+    'only these exist: keepDays, adopt, movedToSite, endpoint, region',
   ],
   [{ ensemble: 's3://bucket/shop?port=7001', listen: { port: 7002 } }, 'has the port 7002'],
   [{ ensemble: 's3://key:hunter2@bucket/shop' }, /^(?!.*hunter2).*must not hold credentials/],

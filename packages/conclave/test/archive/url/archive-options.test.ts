@@ -39,7 +39,7 @@ test.each([
 test.each([
   ['/mnt/backups', 'expected a URL'],
   ['ftp://bucket/shop', 'expected a URL'],
-  ['gs://bucket/shop?region=eu', 'only these exist: keepDays, adopt, endpoint'],
+  ['gs://bucket/shop?region=eu', 'only these exist: keepDays, adopt, movedToSite, endpoint'],
   ['az://container', 'az://account/container/shop'],
   ['s3://bucket?addressing=host', "'virtual' or 'path'"],
   ['file://backups/shop', 'three slashes'],
