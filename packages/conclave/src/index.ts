@@ -15,6 +15,7 @@ export type {
   AddAllError,
   AddCall,
   AddedJob,
+  InsertedJob,
   AddOptions,
   App,
   AppHealth,

@@ -20,6 +20,7 @@ export {
   type ServiceInfo,
   type ServiceReplica,
 } from './admin/backup/inspect-service.ts'
+export { openForeignJobs } from './admin/foreign-jobs.ts'
 export { connectToPeer } from './admin/http/admin-connection.ts'
 export { showsProxy } from './admin/http/local-request.ts'
 export { openDirectChannels } from './join/direct-channels.ts'

@@ -36,6 +36,7 @@ export {
   type AddAllError,
   type AddCall,
   type AddedJob,
+  type InsertedJob,
   type AddOptions,
   type AppHealth,
   type AppOptions,

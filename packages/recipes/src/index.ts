@@ -128,13 +128,24 @@ export type { StoreState } from './overview/stores.ts'
 export { SaveWait } from './support/calls/save-wait.ts'
 export { warnOfError } from './support/application-callbacks.ts'
 export type { Queue } from './app/queues.ts'
-export type { Insertion, OutboxRow, OutboxTable, Survey } from './queue/outbox/outbox-table.ts'
+export type {
+  ForeignRow,
+  Labels,
+  MarkedTransaction,
+  OutboxDatabase,
+  OutboxRow,
+  OutboxTable,
+  Survey,
+} from './queue/outbox/outbox-table.ts'
+export { findForeignRows } from './queue/outbox/foreign-rows.ts'
+export { isThenable } from './support/calls/thenable.ts'
 export { findJob, openQueue } from './queue/calls/open-queue.ts'
 export { countDoneJobs, findQueues } from './queue/reading/inspection.ts'
 export type {
   AddAllError,
   AddCall,
   AddedJob,
+  InsertedJob,
   AddOptions,
   ClearOptions,
   JobErrorGroup,

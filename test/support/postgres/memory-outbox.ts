@@ -1,9 +1,14 @@
 /** The outbox table in memory, with transactions, for tests in virtual time. Its caller decides how long each request takes, and which fail. */
-import type { OutboxRow, OutboxTable, SqlTransaction } from '@conclave/recipes'
+import type {
+  Labels,
+  OutboxDatabase,
+  OutboxRow,
+  OutboxTable,
+  SqlTransaction,
+} from '@conclave/recipes'
 
 export interface QueuedRow extends OutboxRow {
   readonly queue: string
-  readonly seq: number
 }
 
 export interface MemoryTransaction {
@@ -13,18 +18,19 @@ export interface MemoryTransaction {
 
 /** Carries a request to the table, and its reply back. It may delay or lose either. */
 export type Carrier = <T>(
-  request: keyof OutboxTable,
+  request: keyof OutboxTable | 'mark' | 'insert',
   run: () => T,
   signal: AbortSignal,
 ) => Promise<T>
 
+const { signal: unlimited } = new AbortController()
+
 export class MemoryOutbox {
-  /** The committed rows. */
+  /** The committed rows, in the order of their commits. */
   rows: readonly QueuedRow[] = []
   origin = 'first run'
   readonly #uncommitted = new WeakMap<SqlTransaction, QueuedRow[]>()
   readonly #rowsPerTake: number
-  #seq = 0
 
   constructor(rowsPerTake = 256) {
     this.#rowsPerTake = rowsPerTake
@@ -35,46 +41,58 @@ export class MemoryOutbox {
     const tx = (): undefined => undefined
     const rows: QueuedRow[] = []
     this.#uncommitted.set(tx, rows)
-    const commit = (): void => {
-      this.rows = [...this.rows, ...rows.splice(0)].sort((a, b) => a.seq - b.seq)
-    }
-    return { tx, commit }
+    return { tx, commit: () => void (this.rows = [...this.rows, ...rows.splice(0)]) }
   }
 
-  /** Returns the table as one process sees it. */
-  connect(carry: Carrier): OutboxTable {
+  /** Returns the database as one process sees it. */
+  connect(carry: Carrier, adoption?: string): OutboxDatabase {
+    const mark: OutboxDatabase['mark'] = async (tx) => ({
+      origin: await carry('mark', () => this.origin, unlimited),
+      insert: (queue, rows, signal) => carry('insert', () => this.#insert(tx, queue, rows), signal),
+    })
+    return { adoption, mark, open: async () => this.#tableBehind(carry) }
+  }
+
+  #tableBehind(carry: Carrier): OutboxTable {
+    const rowsOf = (labels: Labels, queue: string): QueuedRow[] =>
+      this.rows.filter((row) => row.queue === queue && isOwn(row, labels))
     return {
-      survey: (signal) => carry('survey', () => this.#survey(), signal),
-      insert: ({ tx, queue, rows }, signal) =>
-        carry('insert', () => this.#insert(tx, queue, rows), signal),
-      take: (queue, moved, signal) => carry('take', () => this.#take(queue, moved), signal),
-      has: (queue, id, signal) =>
-        carry('has', () => this.#rowsOf(queue).some((row) => row.id === id), signal),
-      clear: (queue, signal) =>
-        carry('clear', () => this.#delete((row) => row.queue === queue), signal),
+      survey: (labels, signal) => carry('survey', () => this.#survey(labels), signal),
+      take: (labels, queue, moved, signal) => {
+        const take = () => (this.#delete(moved), rowsOf(labels, queue).slice(0, this.#rowsPerTake))
+        return carry('take', take, signal)
+      },
+      find: (labels, queue, ids, signal) => {
+        const find = () => ids.filter((id) => rowsOf(labels, queue).some((row) => row.id === id))
+        return carry('find', find, signal)
+      },
+      clear: (labels, queue, signal) =>
+        carry('clear', () => this.#delete(rowsOf(labels, queue).map(({ token }) => token)), signal),
+      listForeign: (labels, limit, signal) => {
+        const list = () => this.rows.filter((row) => !isOwn(row, labels)).slice(0, limit)
+        return carry('listForeign', list, signal)
+      },
+      delete: (tokens, signal) => carry('delete', () => this.#delete(tokens), signal),
+      upgrade: (signal) => carry('upgrade', () => undefined, signal),
       close: () => undefined,
     }
   }
 
-  #survey(): { origin: string; queues: string[] } {
-    return { origin: this.origin, queues: [...new Set(this.rows.map(({ queue }) => queue))] }
+  #survey(labels: Labels): { origin: string; queues: string[] } {
+    const own = this.rows.filter((row) => isOwn(row, labels))
+    return { origin: this.origin, queues: [...new Set(own.map(({ queue }) => queue))] }
   }
 
-  #insert(tx: SqlTransaction, queue: string, rows: readonly OutboxRow[]): string {
-    this.#uncommitted.get(tx)!.push(...rows.map((row) => ({ ...row, queue, seq: ++this.#seq })))
-    return this.origin
+  #insert(tx: SqlTransaction, queue: string, rows: readonly OutboxRow[]): void {
+    this.#uncommitted.get(tx)!.push(...rows.map((row) => ({ ...row, queue })))
   }
 
-  #take(queue: string, moved: readonly string[]): QueuedRow[] {
-    this.#delete(({ token }) => moved.includes(token))
-    return this.#rowsOf(queue).slice(0, this.#rowsPerTake)
+  #delete(tokens: readonly string[]): void {
+    this.rows = this.rows.filter(({ token }) => !tokens.includes(token))
   }
+}
 
-  #rowsOf(queue: string): QueuedRow[] {
-    return this.rows.filter((row) => row.queue === queue)
-  }
-
-  #delete(isDeleted: (row: QueuedRow) => boolean): void {
-    this.rows = this.rows.filter((row) => !isDeleted(row))
-  }
+function isOwn({ options }: OutboxRow, labels: Labels): boolean {
+  const text = Buffer.from(options).toString()
+  return !text.startsWith('@') || labels.some((label) => text.startsWith(label))
 }

@@ -14,6 +14,7 @@ import { jobs } from './ensemble/jobs.ts'
 import { locks, unlock } from './ensemble/locks.ts'
 import { maps } from './ensemble/maps.ts'
 import { members } from './ensemble/members.ts'
+import { outbox } from './ensemble/outbox.ts'
 import { queues } from './ensemble/queues.ts'
 import { sessions } from './ensemble/sessions.ts'
 import { status } from './ensemble/status.ts'
@@ -50,6 +51,7 @@ const groups: readonly CommandGroup[] = [
       unlock,
       jobs,
       queues,
+      outbox,
       maps,
       handover,
       doctor,

@@ -59,7 +59,7 @@ export class Service implements FoundService, Pick<Host, 'identity' | 'relayAcce
   }
 
   get database(): Host['database'] {
-    return this.#options.database
+    return databaseOf(this.#options)
   }
 
   get relayAccess(): RelayAccess {

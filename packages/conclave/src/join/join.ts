@@ -26,6 +26,7 @@ import {
   machineClock,
   warnInTest,
 } from '@conclave/runtime'
+import { outboxDatabaseOf } from '../archive/postgres/outbox/outbox-database.ts'
 import {
   isClient,
   loadService,
@@ -186,7 +187,7 @@ async function start(
       source: service.identity,
       client: service.route,
       findRelay: () => relayOf(service, path),
-      openOutbox: outboxOf(service, path),
+      database: outboxOf(service, path),
     })
   }
   const begunMs = machineClock.nowMs()
@@ -245,18 +246,12 @@ function joinWith(
     owned,
     source: host?.identity ?? source,
     findRelay: () => (reached === undefined ? undefined : relayOf(reached, path)),
-    openOutbox: outboxOf(host, path),
+    database: outboxOf(host, path),
   })
 }
 
-/** Imports lazily, so that a service without `tx` loads no driver in the application's thread. */
-function outboxOf(host: Pick<Host, 'database'> | undefined, path: string): Origin['openOutbox'] {
-  const database = host?.database
-  if (database === undefined) return undefined
-  return async () => {
-    const { PostgresOutbox } = await import('../archive/postgres/outbox/postgres-outbox.ts')
-    return new PostgresOutbox(database, path)
-  }
+function outboxOf(host: Pick<Host, 'database'> | undefined, path: string): Origin['database'] {
+  return host?.database && outboxDatabaseOf(host.database, path)
 }
 
 function joinThrough(

@@ -21,8 +21,7 @@ import {
   wordOption,
   type Bag,
 } from '@conclave/runtime'
-import type { ArchiveLocation } from '../archive/url/archive-options.ts'
-import type { PostgresTable } from '../archive/url/postgres-options.ts'
+import type { ArchiveLocation, EnsembleTable } from '../archive/url/archive-options.ts'
 import type { AskPassword, DatabaseLogin } from '../archive/url/database-password.ts'
 import { isPostgresUrl } from '../archive/url/postgres-url.ts'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
@@ -280,9 +279,10 @@ export function askPasswordOf({ archive }: PeerOptions): AskPassword | undefined
 }
 
 /** Returns the table that the option `ensemble` names, if that is a database's URL. */
-export function databaseOf({ discovery }: PeerOptions): PostgresTable | undefined {
-  const place = discovery?.source.type === 'registry' ? discovery.source.location.place : undefined
-  return place?.type === 'postgres' ? place : undefined
+export function databaseOf({ discovery }: PeerOptions): EnsembleTable | undefined {
+  if (discovery?.source.type !== 'registry') return undefined
+  const { place, adopt } = discovery.source.location
+  return place.type === 'postgres' ? { ...place, adopt } : undefined
 }
 
 /** Checks `id` and `ensemble`, and the options of the network that they need. */

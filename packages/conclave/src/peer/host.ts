@@ -2,7 +2,7 @@
 import { env } from 'node:process'
 import type { RelayAccess } from '@conclave/net'
 import type { SessionHost } from '@conclave/recipes'
-import type { PostgresTable } from '../archive/url/postgres-options.ts'
+import type { EnsembleTable } from '../archive/url/archive-options.ts'
 import type { Peer } from './api/peer.ts'
 import type { SharedPeer } from './api/shared-peer.ts'
 import type { InspectedPeer } from './monitoring/inspection.ts'
@@ -14,7 +14,7 @@ export interface Host extends SessionHost, InspectedPeer, Pick<Peer, 'ready'> {
   /** True for a peer that was started without `ensemble`, and for that of a test. */
   readonly lacksEnsemble: boolean
   /** The table that is its ensemble, if that is in PostgreSQL. */
-  readonly database?: PostgresTable | undefined
+  readonly database?: EnsembleTable | undefined
   /** Equal for all handles of one peer, also when a program is evaluated again. */
   readonly identity: unknown
   /** The way to the peer's relay, for direct channels. */

@@ -43,7 +43,7 @@ import { FoundStores, type StoreState } from '../overview/stores.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
 import { QueueLinks } from '../queue/calls/queue-link.ts'
-import type { OpenOutboxTable } from '../queue/outbox/outbox-table.ts'
+import type { OutboxDatabase } from '../queue/outbox/outbox-table.ts'
 import type { QueueDefaults, QueueLimits } from '../queue/types.ts'
 import { link, orAborted } from '../support/abort-signals.ts'
 import { attempt } from '../support/ownership/attempt.ts'
@@ -138,7 +138,7 @@ export interface AppPeer<Peer> {
   /** @internal Returns the relay for direct channels, if the source has one. */
   readonly findRelay?: () => RelayPlace | undefined
   /** @internal Set if the ensemble is in a database, whose transactions can then add jobs. */
-  readonly openOutbox?: OpenOutboxTable | undefined
+  readonly database?: OutboxDatabase | undefined
   /** @internal Set for a client of a service. `claimWork` throws if it may not take work on its route. */
   readonly client?: Pick<AppHealth, 'route'> & { claimWork(what: string): void }
 }
@@ -758,18 +758,16 @@ export class App<Peer = any> implements AsyncDisposable {
     const sessions = this.#reconnecting
     const path = this.#pathOf('queues', name)
     const { lastSample } = this.#tables.context
-    const { openOutbox: open } = this.#host
+    const { database } = this.#host
     this.#queues ??= new QueueLinks(
       { sessions, lastSample, onError: sessions.onError },
-      open && { open, appPath: this.path, pathOf: (queue) => this.#pathOf('queues', queue) },
+      database && {
+        database,
+        appPath: this.path,
+        pathOf: (queue) => this.#pathOf('queues', queue),
+      },
     )
-    return queueOf(
-      sessions,
-      this.#queues.of(name, path),
-      this.#queues.outbox,
-      options,
-      this.#claimWork,
-    )
+    return queueOf(sessions, this.#queues.of(name, path), options, this.#claimWork)
   }
 
   /**

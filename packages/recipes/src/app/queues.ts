@@ -6,11 +6,11 @@ import { Producer } from '../queue/calls/producer.ts'
 import { controlOf } from '../queue/calls/queue-control.ts'
 import type { QueueLink } from '../queue/calls/queue-link.ts'
 import { idOf } from '../queue/format/job-batch.ts'
-import type { Outbox } from '../queue/outbox/outbox.ts'
 import type {
   AddCall,
   AddedJob,
   AddOptions,
+  InsertedJob,
   NewJob,
   QueueControl,
   QueueDefaults,
@@ -37,15 +37,21 @@ export interface Queue<Data = unknown, Result = unknown> extends QueueControl<Da
   /**
    * Stores a job. `data` is a value that a map can hold, of at most 512 KiB. Rejects with `LIMIT_EXCEEDED` if the queue
    * or the replicas' memory is full, and with `TIMEOUT` after 10 s without an answer. If the error's outcome is
-   * `unknown`, the job may be stored: only a call with an `id` is safe to repeat. With `tx`, the job commits with that SQL
-   * transaction; roll it back if the call rejects.
+   * `unknown`, the job may be stored: only a call with an `id` is safe to repeat.
    */
-  add(data: Data, options?: AddOptions): Promise<AddedJob>
+  add(data: Data, options?: AddOptions & { readonly tx?: undefined }): Promise<AddedJob>
+  /** With `tx`, the job commits with that SQL transaction. Roll it back if the call rejects. An error of the SQL driver passes unchanged. */
+  add(data: Data, options?: AddOptions): Promise<InsertedJob>
   /**
    * Stores jobs in their order, in as few writes as possible. If one of them is invalid, none is added. Rejects with an
-   * `AddAllError`, which says which jobs are stored. With `tx`, an error of the SQL driver passes unchanged.
+   * `AddAllError`, which says which jobs are stored.
    */
-  addAll(jobs: readonly NewJob<Data>[], call?: AddCall): Promise<AddedJob[]>
+  addAll(
+    jobs: readonly NewJob<Data>[],
+    call?: AddCall & { readonly tx?: undefined },
+  ): Promise<AddedJob[]>
+  /** With `tx`, the jobs commit with that SQL transaction, as for `add`. */
+  addAll(jobs: readonly NewJob<Data>[], call?: AddCall): Promise<InsertedJob[]>
   /**
    * Adds a job, and waits for its result, through all retries. Rejects with `JOB_FAILED` if the job fails, and with
    * `NO_NODE` if it is removed. `signal` and `timeoutMs` end the wait, and not the job.
@@ -65,20 +71,21 @@ export interface Queue<Data = unknown, Result = unknown> extends QueueControl<Da
 export function queueOf<Data, Result>(
   reconnecting: ReconnectingSession,
   link: QueueLink,
-  outbox: Outbox | undefined,
   options: (QueueLimits & QueueDefaults) | undefined,
   claimWork: (what: string) => void,
 ): Queue<Data, Result> {
   const limits = checkLimits(options, link.state.what)
   if (options?.retry !== undefined) link.giveRetry(checkRetry(options.retry))
   link.state.give(limits)
-  const producer = new Producer(link, outbox)
-  const control = controlOf<Data, Result>(link)
+  const producer = new Producer(link)
+  const [control, { outbox }] = [controlOf<Data, Result>(link), link]
   return {
     name: link.state.name,
     ...(outbox === undefined ? control : withOutbox(control, outbox, link.state)),
-    add: (...given) => producer.add(...given),
-    addAll: (jobs, call) => producer.addAll(jobs, call),
+    // The overloads tell the two results apart.
+    add: (...given: [Data, AddOptions?]) => producer.add(...given) as Promise<AddedJob>,
+    addAll: (jobs: readonly NewJob[], call?: AddCall) =>
+      producer.addAll(jobs, call) as Promise<AddedJob[]>,
     run: (data, given) => producer.run(data, given) as Promise<Result>,
     work: (fn, given) => {
       claimWork(`work() of ${link.state.what}`)
@@ -110,7 +117,7 @@ function beginWork(
     wakeWriter: () => housekeeping(() => link.wake()),
     update: (claim: Claim, data: Uint8Array) => update(link, claim, data),
     submit: <Result>(change: Change<Result>, call?: Call) =>
-      housekeeping(() => link.submit(`the worker of ${what}`, change, call)),
+      housekeeping(() => link.submit(`the worker of ${what}`, change, call, 'ahead')),
   }
   const rules = checkWorkerOptions(options, `work() of ${what}`, link.defaultRetry)
   const worker = new QueueWorker(dependencies, fn, rules)
@@ -143,7 +150,7 @@ async function update(link: QueueLink, claim: Claim, bytes: Uint8Array): Promise
   const { what } = link.state
   const updating = `update() of job ${idOf(claim)} of ${what}`
   const change = updateData(claim.place, claim.workerSession.name, bytes)
-  if (claim.end === undefined && (await link.submit(updating, change, undefined))) return
+  if (claim.end === undefined && (await link.submit(updating, change, undefined, 'ahead'))) return
   const message = `${updating} failed: this attempt is over, or the job was removed; await update() in the job's function`
   throw new CoordinationError('ABORTED', message, { outcome: 'not-applied' })
 }

@@ -23,7 +23,7 @@ import {
 import { safely } from '../support/application-callbacks.ts'
 import type { Invocation } from '../support/ownership/attempt.ts'
 import { Admission } from '../support/calls/admission.ts'
-import { asPendingWrite, Bindings, unbound } from '../support/calls/binding.ts'
+import { asPendingWrite, Bindings, detacher, unbound } from '../support/calls/binding.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
 import { CloseInterruptions } from '../support/calls/close-interruptions.ts'
@@ -91,6 +91,7 @@ export class ReconnectingSession {
   /** Aborts some seconds into a shutdown, when the handles with `ttlMs` are freed. */
   readonly expiringEnd = link()
   readonly bindings: Bindings
+  readonly detached = detacher()
   readonly pendingWrites = new PendingWrites()
   readonly admission = new Admission('locks, barriers and other calls that write')
   readonly durables = new Admission('calls of durable()')
@@ -266,6 +267,9 @@ export class ReconnectingSession {
     return repeated
   }
 
+  readonly inEachSession: Sessions['inEachSession'] = (name, work) =>
+    this.detached(() => this.eachSession(name, work))
+
   /**
    * Runs `task` once, with a signal that aborts when the caller cancels or the app closes. `close`
    * waits for it. The task calls `session(signal)` itself, as often as it needs another session.
@@ -283,7 +287,9 @@ export class ReconnectingSession {
 
   inBackground(name: string, task: (flushed: AbortSignal) => Promise<void>): void {
     if (this.drained.aborted) return
-    const running = unbound(() => task((this.isClosing ? this.drained : this.#flushed).signal))
+    const running = this.detached(() =>
+      task((this.isClosing ? this.drained : this.#flushed).signal),
+    )
     const tracked = this.isClosing ? running : this.#track(name, running)
     // It rejects only because the app closes.
     tracked.catch(() => undefined)
@@ -525,7 +531,7 @@ export class ReconnectingSession {
     const replace = (): void => {
       this.#currentSession = undefined
       if (this.isClosing) return
-      this.#session = unbound(() => this.#reopen())
+      this.#session = this.detached(() => this.#reopen())
       this.#session.catch(() => undefined)
     }
     this.#currentSession = this.#latestSession = session

@@ -72,7 +72,7 @@ export class Cache implements AsyncDisposable {
    */
   async ready(call?: Call): Promise<void> {
     await this.#sessions.during(this.#name, call, async (signal) => {
-      this.#following ??= this.#sessions.eachSession(this.#name, (session, ending) =>
+      this.#following ??= this.#sessions.inEachSession(this.#name, (session, ending) =>
         this.#follow(session, ending),
       )
       await inSession(this.#sessions, signal, (session) => this.#untilRead(session, signal))

@@ -106,7 +106,10 @@ export class Router {
             this.#maybeAdmit(listener, request, events.offset)
         }
         // The reading rejects only if the router or a test clock ends during a backoff.
-        if (this.#reading === undefined) this.#reading = this.#read(events).catch(() => undefined)
+        if (this.#reading === undefined)
+          this.#reading = this.#shared.sessions
+            .detached(() => this.#read(events))
+            .catch(() => undefined)
         else void events.return()
       } catch (error) {
         for (const [, { call }] of round) call.fail(error)

@@ -64,7 +64,8 @@ export class LocalLimiters {
       checkpoint,
       checkpointPath,
     }
-    const counts = new LocalCounts(this.#sessions, location, maxKeys, router)
+    const sessions = this.#sessions
+    const counts = sessions.detached(() => new LocalCounts(sessions, location, maxKeys, router))
     this.#all.set(name, counts)
     return counts
   }

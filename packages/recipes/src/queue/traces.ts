@@ -2,7 +2,9 @@
  * The spans of a queue, by OpenTelemetry's conventions for messaging. A job stores the context of the span that has sent
  * it, and each attempt is a child of that span. Without an SDK, no span is made and nothing is stored.
  */
+import { textPropertyOf } from '@conclave/core/internal'
 import { isThenable } from '../support/calls/thenable.ts'
+import { codeOf } from '../support/error-codes.ts'
 import {
   isTracing,
   startSpan,
@@ -14,13 +16,13 @@ import type { CheckedJob } from './arguments.ts'
 import { attemptOf, idOf, type JobRecord } from './format/job-batch.ts'
 import { Fatal, Later } from './thrown-ends.ts'
 import type { End } from './transitions.ts'
-import type { AddedJob } from './types.ts'
+import type { InsertedJob } from './types.ts'
 
 /** The limit of a stored context, as JSON. Baggage can have 8 KB, and each change of a job rewrites its whole batch. */
 const maxCarrierLength = 512
 
 /** Calls `send` in a span, with jobs that carry its context. */
-export function inSendSpan<Sent extends AddedJob | AddedJob[]>(
+export function inSendSpan<Sent extends InsertedJob | InsertedJob[]>(
   queue: string,
   jobs: readonly CheckedJob[],
   send: (jobs: readonly CheckedJob[]) => Promise<Sent>,
@@ -31,12 +33,34 @@ export function inSendSpan<Sent extends AddedJob | AddedJob[]>(
   if (span === undefined) return send(jobs)
   const trace = storable(span.carrier())
   const traced = trace ? jobs.map((job) => ({ ...job, terms: { ...job.terms, trace } })) : jobs
-  const sending = span.around(async () => send(traced))
-  return ending(span, sending, (sent: AddedJob | AddedJob[]) =>
-    Array.isArray(sent)
-      ? { 'messaging.batch.message_count': sent.length }
-      : { 'messaging.message.id': sent.id },
+  return endingSend(
+    span,
+    span.around(async () => send(traced)),
   )
+}
+
+async function endingSend<Sent extends InsertedJob | InsertedJob[]>(
+  span: Span,
+  sending: Promise<Sent>,
+): Promise<Sent> {
+  try {
+    const sent: InsertedJob | InsertedJob[] = await sending
+    span.end(
+      Array.isArray(sent)
+        ? { 'messaging.batch.message_count': sent.length }
+        : { 'messaging.message.id': sent.id },
+    )
+    return sent as Sent
+  } catch (error) {
+    endWithError(span, codeOf(error) === undefined ? withoutStatement(error) : error)
+    throw error
+  }
+}
+
+/** Several drivers put the whole statement into the message of their errors. */
+function withoutStatement(error: unknown): Error {
+  const name = textPropertyOf(error, 'name') ?? 'Error'
+  return Object.assign(new Error('the SQL driver has rejected a statement'), { name })
 }
 
 /** Starts the span of an attempt. It never joins the trace that was active when the worker started. */
@@ -99,14 +123,10 @@ function storable(carrier: TraceCarrier): TraceCarrier | undefined {
 }
 
 /** Ends the span when the promise settles. */
-async function ending<T>(
-  span: Span,
-  promise: Promise<T>,
-  describe?: (result: T) => Attributes,
-): Promise<T> {
+async function ending<T>(span: Span, promise: Promise<T>): Promise<T> {
   try {
     const result = await promise
-    span.end(describe?.(result))
+    span.end()
     return result
   } catch (error) {
     endWithError(span, error)

@@ -65,8 +65,8 @@ export interface AddOptions extends AddCall {
 }
 
 /**
- * An open transaction of pg, Kysely, Drizzle, Prisma, TypeORM, Knex or Postgres.js, or a function that runs one statement in
- * a transaction, and returns the driver's result.
+ * An open transaction of pg, Kysely, Drizzle, Prisma, TypeORM, MikroORM, Knex or Postgres.js, or a function that runs one
+ * statement in a transaction, and returns the driver's result.
  */
 export type SqlTransaction =
   | ((sql: string) => unknown)
@@ -75,7 +75,7 @@ export type SqlTransaction =
       readonly query: SqlMethod
     }
   | {
-      /** That of Drizzle. */
+      /** That of Drizzle and MikroORM. */
       readonly execute: SqlMethod
     }
   | {
@@ -109,11 +109,15 @@ export interface NewJob<Data = unknown> extends Omit<AddOptions, keyof AddCall> 
   readonly data: Data
 }
 
-/** The result of `add`. */
-export interface AddedJob {
+/** The result of `add` with `tx`. Whether the id is taken shows only after the commit. */
+export interface InsertedJob {
   /** The id that was given, or a generated one. */
   readonly id: string
-  /** False if a job with this id was there already, even if `replace` has taken its place. With `tx` that is not known yet, and it is true. */
+}
+
+/** The result of `add`. */
+export interface AddedJob extends InsertedJob {
+  /** False if a job with this id was there already, even if `replace` has taken its place. */
   readonly isNew: boolean
 }
 

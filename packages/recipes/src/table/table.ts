@@ -210,12 +210,15 @@ export class Tables {
     }
     const table = new Table(new TableReader(this.context, name, path))
     this.#open.set(path, table)
-    if (this.context.sessions.isGuest === true) return table
-    housekeeping(() => table.sweeper.run()).then(
-      () => this.#open.delete(path),
-      // The app is closing. Keep the table for callbacks that are still running.
-      () => undefined,
-    )
+    const { sessions } = this.context
+    if (sessions.isGuest === true) return table
+    sessions
+      .detached(() => housekeeping(() => table.sweeper.run()))
+      .then(
+        () => this.#open.delete(path),
+        // The app is closing. Keep the table for callbacks that are still running.
+        () => undefined,
+      )
     return table
   }
 }

@@ -56,7 +56,7 @@ export class Tail {
     this.path = path
     this.#retention = retention
     this.#shared = shared
-    this.#work = shared.sessions.eachSession(`topic ${path}`, async (session, signal) => {
+    this.#work = shared.sessions.inEachSession(`topic ${path}`, async (session, signal) => {
       const own = link(signal)
       try {
         await Promise.race([

@@ -149,7 +149,7 @@ export class Topics {
     const { sessions } = this.#shared
     this.#hasBegun = true
     if (sessions.closing.aborted) return
-    sessions.eachSession('topics', (session, signal) =>
+    sessions.inEachSession('topics', (session, signal) =>
       this.#sweeper.run(session, signal).catch(async (error: unknown) => {
         await confirmEnding(error, signal)
         if (!signal.aborted) throw error

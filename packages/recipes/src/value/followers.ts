@@ -48,7 +48,7 @@ class Follower {
   constructor(sessions: Sessions, path: string, onStopped: () => void) {
     this.#onStopped = onStopped
     let isFirst = true
-    this.#work = sessions.eachSession(`value ${path}`, (session, signal) => {
+    this.#work = sessions.inEachSession(`value ${path}`, (session, signal) => {
       const view = new ZnodeView(session, path, 'node')
       const notify = (): void => {
         const znode = view.znodes.get(path)

@@ -269,7 +269,7 @@ export class Value<T> implements AsyncDisposable {
     this.#following ??=
       reader === undefined
         ? followValue(this.#owner, this.#sessions, this.#path, this.#onZnode)
-        : this.#sessions.eachSession(this.#name, (session, signal) =>
+        : this.#sessions.inEachSession(this.#name, (session, signal) =>
             reader.follow(this.#znodeIn(session, signal)),
           )
   }

@@ -2,54 +2,11 @@
 import { overview } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
-import { MemoryOutbox, type Carrier } from '../../../../test/support/postgres/memory-outbox.ts'
-import { join } from '../../src/app/join.ts'
-import type { Queue } from '../../src/app/queues.ts'
+import { MemoryOutbox } from '../../../../test/support/postgres/memory-outbox.ts'
 import type { AddOptions } from '../../src/queue/types.ts'
-import { orAborted } from '../../src/support/abort-signals.ts'
 import { memberOf } from '../members-of.ts'
 import { none, numbered, range } from './helpers.ts'
-
-type Request = Parameters<Carrier>[0]
-
-/** Joins with a link to the table. `before` and `after` can hold up or fail its requests and their replies. */
-async function processOn(group: TestEnsemble, table: MemoryOutbox) {
-  const errors: string[] = []
-  const requests: Request[] = []
-  const hooks: Record<'before' | 'after', Partial<Record<Request, () => Promise<unknown>>>> = {
-    before: {},
-    after: {},
-  }
-  const carry: Carrier = async (request, run, signal) => {
-    requests.push(request)
-    await group.clock.sleep(1, signal)
-    await orAborted(hooks.before[request]?.() ?? Promise.resolve(), signal)
-    const reply = run()
-    await orAborted(hooks.after[request]?.() ?? Promise.resolve(), signal)
-    return reply
-  }
-  const onError = (error: unknown, work: string) => errors.push(`${work}: ${String(error)}`)
-  const host = { peer: undefined, openOutbox: async () => table.connect(carry) }
-  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError }, host)
-  const problems = () => app.health().works.flatMap(({ name, problem }) => (problem ? name : []))
-  return { app, queue: app.queue('q'), errors, requests, problems, ...hooks }
-}
-
-async function commit(table: MemoryOutbox, queue: Queue, data: unknown, options?: AddOptions) {
-  const transaction = table.begin()
-  const added = await queue.add(data, { ...options, tx: transaction.tx })
-  transaction.commit()
-  return added
-}
-
-function collect(queue: Queue): unknown[] {
-  const seen: unknown[] = []
-  queue.work(({ data }) => void seen.push(data))
-  return seen
-}
-
-const never = (): Promise<never> => new Promise(() => undefined)
-const refuse = (): Promise<never> => Promise.reject(new Error('the database is down'))
+import { collect, commit, never, processOn, refuse } from './outbox-helpers.ts'
 
 describe('a job in a transaction', () => {
   test('starts soon after its commit, and never without it', async () => {
@@ -113,6 +70,31 @@ describe('a job in a transaction', () => {
     await group.advance(5_000)
     expect(seen).toEqual(range(50))
     expect(new Set(added.map(({ id }) => id)).size).toBe(50)
+  })
+
+  test('marks the transaction before the call returns, and says nothing of its id', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const table = new MemoryOutbox()
+    const { queue, requests } = await processOn(group, table)
+    const { tx } = table.begin()
+    const adding = [queue.add(1, { tx, id: 'a' }), queue.addAll([{ data: 2, id: 'a' }], { tx })]
+    expect(requests).toEqual(['mark', 'mark'])
+    expect(await Promise.all(adding)).toStrictEqual([{ id: 'a' }, [{ id: 'a' }]])
+  })
+
+  test('is inserted after a restart of the database, and never into another one', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const table = new MemoryOutbox()
+    const { queue, after, before } = await processOn(group, table)
+    const seen = collect(queue)
+    await commit(table, queue, 1)
+    table.origin = 'second run'
+    await commit(table, queue, 2)
+    await group.advance(40_000)
+    before.mark = async () => (table.origin = 'a copy')
+    after.mark = async () => (table.origin = 'second run')
+    await expect(commit(table, queue, 3)).rejects.toThrow('on another database than ENSEMBLE')
+    expect(seen).toEqual([1, 2])
   })
 
   test('is refused by run(), without a database, and after close()', async () => {
@@ -237,7 +219,7 @@ describe('a row', () => {
       const { queue, errors, problems } = await processOn(group, table)
       const seen = collect(queue)
       const [options, data] = [Buffer.from(text), new Uint8Array()]
-      table.rows = [{ queue: 'q', seq: 0, token: 'abc', id: 'x', options, data }]
+      table.rows = [{ queue: 'q', token: 'abc', id: 'x', options, data }]
       await commit(table, queue, 1)
       await group.advance(5_000)
       expect([seen, problems()]).toEqual([[1], ['outbox of queue q']])
@@ -305,11 +287,52 @@ describe('a job that is still in the table', () => {
     expect([await queue.get('x'), table.rows]).toEqual([undefined, []])
   })
 
+  test('takes one statement for a burst of calls by id', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { queue, requests } = await withoutPolls(group, new MemoryOutbox())
+    const ids = range(300).map(String)
+    await queue.addAll(ids.map((id) => ({ id, data: id })))
+    requests.length = 0
+    const answers = await Promise.all(ids.map((id) => queue.signal(id, 'paid')))
+    expect([new Set(answers), requests]).toEqual([new Set([true]), ['find']])
+  })
+
+  test.each(['none', 'stored', 'committed'])(
+    'does not let an add overtake a remove, if the old job is %s',
+    async (old) => {
+      await using group = await ensemble({ peers: 1 })
+      const table = new MemoryOutbox()
+      const { queue } = await withoutPolls(group, table)
+      if (old === 'stored') await queue.add('old', { id: 'x' })
+      if (old === 'committed') await commit(table, queue, 'old', { id: 'x' })
+      const answers = await Promise.all([queue.remove('x'), queue.add('new', { id: 'x' })])
+      expect(answers).toEqual([old !== 'none', { id: 'x', isNew: true }])
+      expect(await queue.get('x')).toMatchObject({ data: 'new' })
+    },
+  )
+
+  test('holds up no worker while the table hangs, and its call names the outbox', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { queue, before } = await withoutPolls(group, new MemoryOutbox())
+    await queue.add(1)
+    before.find = never
+    const removing = queue.remove('x').catch(String)
+    const adding = queue.add(2)
+    const seen: unknown[] = []
+    queue.work(async (job) => void seen.push(await job.step('read', () => job.data)))
+    await group.advance(1_000)
+    expect(seen).toEqual([1])
+
+    await group.advance(8_000)
+    expect(await removing).toContain('a request for the outbox was cancelled')
+    expect([await adding, seen]).toMatchObject([{ isNew: true }, [1, 2]])
+  })
+
   test('is removed by a call that close() finds unfinished, and by none with a bad option', async () => {
     await using group = await ensemble({ peers: 1 })
     const table = new MemoryOutbox()
     const { app, queue, before } = await withoutPolls(group, table)
-    before.has = () => group.clock.sleep(600)
+    before.find = () => group.clock.sleep(600)
     const { id } = await commit(table, queue, 1)
     await expect(queue.remove(id, { tx: 1 } as never)).rejects.toMatchObject({ code: 'BAD_OPTION' })
     const removing = queue.remove(id)
@@ -320,7 +343,7 @@ describe('a job that is still in the table', () => {
   test('is not waited for beyond the flush deadline of close()', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app, queue, before, errors } = await withoutPolls(group, new MemoryOutbox())
-    before.has = () => group.clock.sleep(100).then(() => (before.has = never))
+    before.find = never
     const removing = queue.remove('x').catch((error: unknown) => error)
     await Promise.all([app.close(), group.advance(20_000)])
     expect([await removing, errors]).toMatchObject([{ code: 'SESSION_CLOSED' }, []])
@@ -405,6 +428,6 @@ describe('the outbox', () => {
     await group.advance(100)
     const other = await processOn(group, table)
     other.before.survey = never
-    expect(await commit(table, other.queue, 1)).toMatchObject({ isNew: true })
+    expect(await commit(table, other.queue, 1, { id: 'x' })).toStrictEqual({ id: 'x' })
   })
 })

@@ -148,7 +148,7 @@ test('a job in a transaction keeps its trace and its runAt, whichever process mo
   const spans = registerSdk()
   await using group = await ensemble({ peers: 1 })
   const table = new MemoryOutbox()
-  const host = { peer: undefined, openOutbox: async () => table.connect(async (_, run) => run()) }
+  const host = { peer: undefined, database: table.connect(async (_, run) => run()) }
   const start = () => join(group.peer(1), '/shop', { clock: group.clock }, host)
   const [web, worker] = [await start(), await start()]
   const transaction = table.begin()

@@ -1,5 +1,5 @@
 /** The database with the outbox table. Until the faults end, it loses requests and replies, and stalls the movers that have read rows. */
-import type { OutboxTable } from '@conclave/recipes'
+import type { OutboxDatabase } from '@conclave/recipes'
 import { CoordinationError } from 'conclave'
 import type { Clock } from 'conclave/recipes'
 import { MemoryOutbox, type QueuedRow } from '../../../support/postgres/memory-outbox.ts'
@@ -20,8 +20,8 @@ export class Database {
     this.table.origin = `run ${(this.#restoreCount += 1)}`
   }
 
-  /** Returns the table for a process, which sends nothing once `alive` has aborted. */
-  connect({ random, quiet }: Member, clock: Clock, alive: AbortSignal): OutboxTable {
+  /** Returns the database for a process, which sends nothing once `alive` has aborted. */
+  connect({ random, quiet }: Member, clock: Clock, alive: AbortSignal): OutboxDatabase {
     const happens = (chance: number): boolean => !quiet.aborted && random.chance(chance)
     return this.table.connect(async (request, run, signal) => {
       const restoreCount = this.#restoreCount

@@ -44,7 +44,7 @@ export interface Attempt {
 export interface ModelJob {
   readonly serial: number
   readonly habit: Habit
-  readonly options: AddOptions
+  readonly options: Omit<AddOptions, 'tx'>
   /** Jobs of one lane run in order: those of a key, and those that replace each other. */
   readonly lane: string | undefined
   /** The jobs of its lane that were stored, or were being added by the same call, when its add began. */
@@ -105,7 +105,7 @@ export class QueueModel {
   }
 
   /** Returns the jobs of one call, which is about to begin. */
-  onAdding(list: readonly (AddOptions & { readonly habit: Habit })[]): ModelJob[] {
+  onAdding(list: readonly (Omit<AddOptions, 'tx'> & { readonly habit: Habit })[]): ModelJob[] {
     const first = this.jobs.length
     return list.map(({ habit, ...options }) => {
       const lane = options.replace === true ? options.id : options.key

@@ -59,9 +59,9 @@ export class QueueProcess implements Worker {
     const { clock, member } = this
     const { maxRunning, rate, groups, concurrency, retry } = this.world.rules
     const onError = (_: unknown, work: string): void => void this.reports.push(work)
-    const openOutbox = async () => this.world.database.connect(member, clock, this.alive)
+    const database = this.world.database.connect(member, clock, this.alive)
     const options = { clock, entropy: member.entropy, onError }
-    this.#app = await join(() => this.#connect(), '/app', options, { peer: undefined, openOutbox })
+    this.#app = await join(() => this.#connect(), '/app', options, { peer: undefined, database })
     const factor = this.isWorker ? 1 : 10
     this.queue = this.#app.queue('jobs', {
       maxRunning: maxRunning && maxRunning * factor,

@@ -8,7 +8,7 @@ import { ignore, type Habit, type JobData } from './world.ts'
 /** Longer than a run, even if its clocks jump. */
 export const dayMs = 86_400_000
 
-export type Order = AddOptions & { readonly habit: Habit }
+export type Order = Omit<AddOptions, 'tx'> & { readonly habit: Habit }
 
 export function produce(process: QueueProcess): Promise<unknown> {
   const ways = [

@@ -1,4 +1,5 @@
 // Opens each library as its own manual does. transactions.ts copies this file to where they are installed.
+import { EntitySchema, MikroORM } from '@mikro-orm/postgresql'
 import { PrismaPg } from '@prisma/adapter-pg'
 import { defineContract, postgres15, postgresDriver } from '@prisma/orm-postgres/contract-builder'
 import prisma8 from '@prisma/orm-postgres/runtime'
@@ -24,16 +25,21 @@ async function between(begin, commit, rollBack, fn) {
   })
 }
 
+/** `txOf` makes the option `tx` of a client or of the pool. */
+function openPg(url, txOf) {
+  const pool = poolAt(url)
+  const transaction = async (fn) => {
+    const client = await pool.connect()
+    const steps = ['BEGIN', 'COMMIT', 'ROLLBACK'].map((sql) => () => client.query(sql))
+    await between(...steps, () => fn(txOf(client))).finally(() => client.release())
+  }
+  return { pool: txOf(pool), transaction, close: () => pool.end() }
+}
+
 export const libraries = {
-  pg(url) {
-    const pool = poolAt(url)
-    const transaction = async (fn) => {
-      const client = await pool.connect()
-      const steps = ['BEGIN', 'COMMIT', 'ROLLBACK'].map((sql) => () => client.query(sql))
-      await between(...steps, () => fn(client)).finally(() => client.release())
-    }
-    return { pool, transaction, close: () => pool.end() }
-  },
+  pg: (url) => openPg(url, (client) => client),
+  'pg in the extended protocol': (url) =>
+    openPg(url, (client) => (text) => client.query({ text, queryMode: 'extended' })),
   Kysely(url) {
     const db = new Kysely({ dialect: new PostgresDialect({ pool: poolAt(url) }) })
     return { ...usual(db, () => db.destroy()), transaction: (fn) => db.transaction().execute(fn) }
@@ -73,6 +79,15 @@ export const libraries = {
       await between(...steps, () => fn(runner)).finally(() => runner.release())
     }
     return { pool: source, transaction, close: () => source.destroy() }
+  },
+  async MikroORM(clientUrl) {
+    const order = new EntitySchema({
+      name: 'Order',
+      properties: { id: { type: 'number', primary: true } },
+    })
+    const orm = await MikroORM.init({ clientUrl, entities: [order] })
+    const transaction = (fn) => orm.em.fork().transactional(fn)
+    return { pool: orm.em.fork(), transaction, close: () => orm.close() }
   },
   Knex(connection) {
     const db = knex({ client: 'pg', connection })

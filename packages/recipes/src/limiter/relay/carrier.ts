@@ -25,7 +25,7 @@ export class Carrier {
   #onArrived = (): void => undefined
 
   constructor(
-    { clock, closing }: TableSessions,
+    { clock, closing, detached }: TableSessions,
     router: DirectRouter,
     name: string,
     host: CarrierHost,
@@ -44,7 +44,9 @@ export class Carrier {
         ...host,
         publish,
         startTick: () =>
-          (cancelTick = closing.aborted ? undefined : startTimer(clock, tickMs, onTick)),
+          (cancelTick = closing.aborted
+            ? undefined
+            : detached(() => startTimer(clock, tickMs, onTick))),
         soon: (callback) => void Promise.resolve().then(callback),
         onArrived: this.#onArrived,
         countOthers: (onAnswer) =>

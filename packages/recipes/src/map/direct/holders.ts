@@ -8,7 +8,6 @@
 import { childPath, TransientMap } from '@conclave/core/internal'
 import type { DirectRouter } from '../../channels/direct-router.ts'
 import { after, link, whenAborted, type LinkedSignal } from '../../support/abort-signals.ts'
-import { unbound } from '../../support/calls/binding.ts'
 import { packScratch } from '../../support/encoding/message-pack.ts'
 import { codeOf, isEnding } from '../../support/error-codes.ts'
 import type { TableSessions } from '../../table/table-context.ts'
@@ -31,7 +30,7 @@ const destination = {
 /** The app, as its direct maps use it. */
 export interface DirectMapsHost extends Pick<
   TableSessions,
-  'clock' | 'entropy' | 'closing' | 'drained' | 'onError'
+  'clock' | 'entropy' | 'closing' | 'drained' | 'onError' | 'detached'
 > {
   readonly beforeClosing: Set<() => void>
 }
@@ -153,7 +152,9 @@ export class Holders {
     const subscribe = (to: string, onGap: () => void): Promise<unknown> => {
       const callbacks = { onMessage: (message: Message) => this.#onMessage(message), onGap }
       const options = { signal: listening.signal }
-      return unbound(() => this.#router.subscribe(name, this.#scope + to, callbacks, options))
+      return this.#host.detached(() =>
+        this.#router.subscribe(name, this.#scope + to, callbacks, options),
+      )
     }
     this.#subscription = 'pending'
     // Both listeners get each gap.

@@ -1,7 +1,6 @@
 /** Warns if jobs that this app has added wait for a worker, and the queue has none. A producer watches nothing, so it looks after a minute. */
 import { warn } from '@conclave/runtime'
 import { after, link } from '../../support/abort-signals.ts'
-import { unbound } from '../../support/calls/binding.ts'
 import type { QueueState } from '../queue-state.ts'
 import { countJobsBy } from '../reading/inspection.ts'
 
@@ -19,7 +18,7 @@ export class NoWorkerWarning {
   }
 
   onAdded(): void {
-    if (!this.#isLooking) unbound(() => this.#lookAfter(pause.fromMs))
+    if (!this.#isLooking) this.#state.host.sessions.detached(() => this.#lookAfter(pause.fromMs))
   }
 
   #lookAfter(ms: number): void {

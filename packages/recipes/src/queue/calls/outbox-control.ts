@@ -1,9 +1,7 @@
 /** Lets the calls of `QueueControl` see the jobs that are committed, and still in the outbox's table. */
 import type { Call } from '@conclave/core'
-import { checkCallOptions } from '@conclave/runtime'
 import { asPendingWrite } from '../../support/calls/binding.ts'
 import { remainingLimits } from '../../support/calls/deadline.ts'
-import { checkId } from '../arguments.ts'
 import type { Outbox, OutboxCall } from '../outbox/outbox.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { QueueControl } from '../types.ts'
@@ -20,7 +18,7 @@ export function withOutbox<Data, Result>(
     return () => ({ what: `${method}() of ${state.what}`, queue: state.name, ...limits() })
   }
 
-  /** Repeats a call that has found nothing. Even if the table lacks the job, another process may have moved it meanwhile. */
+  /** Repeats a call that has found nothing, once the rows with the id are jobs. Another process may have moved them meanwhile. */
   const byId = async <Found>(
     method: string,
     id: string,
@@ -28,33 +26,18 @@ export function withOutbox<Data, Result>(
     attempt: (call: Call | undefined) => Promise<Found>,
   ): Promise<Found> => {
     const next = begin(method, call)
-    let found = await attempt(call)
+    const found = await attempt(call)
     if (found || !(await outbox.isUsed(next()))) return found
-    for (let wasInTable = true; wasInTable && !found;) {
-      wasInTable = await outbox.advance(next(), id)
-      const { signal, timeoutMs } = next()
-      found = await attempt({ signal, timeoutMs })
-    }
-    return found
+    await outbox.moveRowsOf(next(), id)
+    const { signal, timeoutMs } = next()
+    return attempt({ signal, timeoutMs })
   }
 
-  /** Moves the rows with the id first. Otherwise the call could change a job that such a row is about to replace. */
-  const change = (
-    method: string,
-    id: string,
-    call: Call | undefined,
-    attempt: (call: Call | undefined) => Promise<boolean>,
-  ): Promise<boolean> =>
-    asPendingWrite(state.host.sessions.pendingWrites, () => {
-      if (!outbox.mayBeUsed) return byId(method, id, call, attempt)
-      checkId(id, `${method}() of ${state.what}`)
-      checkCallOptions(call)
-      const next = begin(method, call)
-      return outbox.afterRowsOf(next(), id, () => {
-        const { signal, timeoutMs } = next()
-        return byId(method, id, { signal, timeoutMs }, attempt)
-      })
-    })
+  /** A change waits for the rows by itself (queue-link.ts), unless this process has not heard of the app's first use of `tx` yet. */
+  const change: typeof byId<boolean> = (method, id, call, attempt) =>
+    outbox.mayBeUsed
+      ? attempt(call)
+      : asPendingWrite(state.host.sessions.pendingWrites, () => byId(method, id, call, attempt))
 
   return {
     ...control,

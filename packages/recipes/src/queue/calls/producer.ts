@@ -15,7 +15,6 @@ import type { Destination } from '../../support/encoding/plain-data.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { orAborted } from '../../support/abort-signals.ts'
 import { checkJob, destinationOf, jobKeys, type CheckedJob } from '../arguments.ts'
-import type { Outbox } from '../outbox/outbox.ts'
 import { readIn } from './queue-control.ts'
 import type { QueueLink } from './queue-link.ts'
 import { resultOf } from './result.ts'
@@ -25,6 +24,7 @@ import type {
   AddCall,
   AddedJob,
   AddOptions,
+  InsertedJob,
   NewJob,
   SqlTransaction,
 } from '../types.ts'
@@ -43,30 +43,31 @@ const largeResultBytes = 8_192
 
 export class Producer {
   readonly #link: QueueLink
-  readonly #outbox: Outbox | undefined
   readonly #what: string
   readonly #adding: string
   readonly #destination: Destination
 
-  /** There is no outbox unless the ensemble is in PostgreSQL. */
-  constructor(link: QueueLink, outbox: Outbox | undefined) {
+  constructor(link: QueueLink) {
     this.#link = link
-    this.#outbox = outbox
     this.#what = link.state.what
     this.#adding = `add() of ${this.#what}`
     this.#destination = destinationOf(`the data for ${this.#what}`, link.state.host.sessions)
   }
 
-  async add(data: unknown, options?: AddOptions, surplus?: unknown): Promise<AddedJob> {
+  async add(
+    data: unknown,
+    options?: AddOptions,
+    surplus?: unknown,
+  ): Promise<AddedJob | InsertedJob> {
     refuseJobName(this.#adding, [data, options, surplus], addKeys)
     const job = this.#check(this.#adding, data, options, addKeys)
     if (options?.tx !== undefined)
-      return (await this.#insert(this.#adding, options.tx, [job], options))[0] as AddedJob
+      return (await this.#insert(this.#adding, options.tx, [job], options))[0] as InsertedJob
     const { id, isNew } = await this.#addOne(this.#adding, job, options)
     return { id, isNew }
   }
 
-  addAll(jobs: readonly NewJob[], call: AddCall | undefined): Promise<AddedJob[]> {
+  addAll(jobs: readonly NewJob[], call: AddCall | undefined): Promise<AddedJob[] | InsertedJob[]> {
     if (call?.tx !== undefined) return this.#insertAll(call.tx, jobs, call)
     const { pendingWrites } = this.#link.state.host.sessions
     return asPendingWrite(pendingWrites, () => this.#addInParts(jobs, call))
@@ -161,7 +162,11 @@ export class Producer {
     }
   }
 
-  async #insertAll(tx: SqlTransaction, jobs: readonly NewJob[], call: Call): Promise<AddedJob[]> {
+  async #insertAll(
+    tx: SqlTransaction,
+    jobs: readonly NewJob[],
+    call: Call,
+  ): Promise<InsertedJob[]> {
     const what = `addAll() of ${this.#what}`
     try {
       checkAddAllCall(call)
@@ -176,8 +181,8 @@ export class Producer {
     tx: SqlTransaction,
     jobs: readonly CheckedJob[],
     { signal, timeoutMs }: Call,
-  ): Promise<AddedJob[]> {
-    const outbox = this.#outbox
+  ): Promise<InsertedJob[]> {
+    const { outbox } = this.#link
     if (outbox === undefined) {
       const advice =
         "it needs the transaction's PostgreSQL database as the ensemble. Set ENSEMBLE to that postgres:// URL, in development too, and pass join() those options or their peer. Without tx, the job is stored at once"

@@ -83,7 +83,7 @@ export function controlOf<Data, Result>(link: QueueLink): QueueControl<Data, Res
   ) => {
     checkId(id, `${method}() of ${what}`)
     checkCallOptions(call)
-    return withCaller(link.submit(`${method}() of ${what}`, of(id), call))
+    return withCaller(link.submitForId(`${method}() of ${what}`, id, of(id), call))
   }
   const setPaused = (method: string, isPaused: boolean) => (call?: Call) =>
     asPendingWrite(sessions.pendingWrites, () =>

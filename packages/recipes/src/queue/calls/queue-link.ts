@@ -1,7 +1,7 @@
 /** Connects the calls of one queue to its writer. All queues of an app share one write queue, with a lane for each. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { housekeeping } from '../../support/calls/binding.ts'
-import { WriteQueue } from '../../support/writes/write-queue.ts'
+import { WriteQueue, type WriteOrder } from '../../support/writes/write-queue.ts'
 import type { RetryRules } from '../format/job-batch.ts'
 import { Outbox, type OutboxSource } from '../outbox/outbox.ts'
 import { NoWorkerWarning } from './no-worker-warning.ts'
@@ -25,9 +25,17 @@ export class QueueLink {
   readonly pacer: StartPacer
   /** The option `retry` that this app has given the queue. */
   defaultRetry: RetryRules | undefined
+  /** There is none unless the ensemble is in PostgreSQL. */
+  readonly outbox: Outbox | undefined
   readonly #writes: WriteQueue<Change, unknown>
 
-  constructor(state: QueueState, writes: WriteQueue<Change, unknown>, pacer: StartPacer) {
+  constructor(
+    state: QueueState,
+    writes: WriteQueue<Change, unknown>,
+    pacer: StartPacer,
+    outbox: Outbox | undefined,
+  ) {
+    this.outbox = outbox
     this.pacer = pacer
     this.state = state
     this.writer = new QueueWriter(state)
@@ -49,9 +57,26 @@ export class QueueLink {
   }
 
   /** Queues a change behind all earlier ones. `what` begins its errors. Throws `BUSY` if too many wait. */
-  submit<Result>(what: string, change: Change<Result>, call: Call | undefined): Promise<Result> {
+  submit<Result>(
+    what: string,
+    change: Change<Result>,
+    call: Call | undefined,
+    order?: WriteOrder,
+  ): Promise<Result> {
     const { root } = this.state.layout
-    return this.#writes.submit(root, what, change, change.bytes, call) as Promise<Result>
+    return this.#writes.submit(root, what, change, change.bytes, call, order) as Promise<Result>
+  }
+
+  /** Like `submit`, once the committed rows with the id are jobs. Otherwise it could change a job that such a row is about to replace. */
+  submitForId<Result>(
+    what: string,
+    id: string,
+    change: Change<Result>,
+    call: Call | undefined,
+  ): Promise<Result> {
+    const { outbox, state } = this
+    if (outbox?.mayBeUsed !== true) return this.submit(what, change, call)
+    return this.submit(what, change, call, (over) => outbox.afterRowsOf(state.name, id, over))
   }
 
   /** Lets the writer ask the workers for their plans. Resolves after its next pass. */
@@ -83,14 +108,14 @@ export class QueueLinks {
       new Outbox(host, outbox, (name, move, signal) => {
         const link = this.of(name, outbox.pathOf(name))
         const what = `a move from the outbox to ${link.state.what}`
-        return housekeeping(() => link.submit(what, move, { signal }))
+        return housekeeping(() => link.submit(what, move, { signal }, 'ahead'))
       })
   }
 
   of(name: string, path: string): QueueLink {
     const link =
       this.#links.get(path) ??
-      new QueueLink(new QueueState(this.#host, name, path), this.#writes, this.#pacer)
+      new QueueLink(new QueueState(this.#host, name, path), this.#writes, this.#pacer, this.outbox)
     this.#links.set(path, link)
     return link
   }

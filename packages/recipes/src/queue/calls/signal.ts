@@ -32,7 +32,7 @@ export async function signalJob(
   const change = sendSignal(id, digestOf(name), entry, what)
   const limits = remainingLimits(call, sessions.clock)
   for (;;) {
-    const delivery = await withCaller(link.submit(what, change, limits()))
+    const delivery = await withCaller(link.submitForId(what, id, change, limits()))
     if (typeof delivery === 'boolean') return delivery
     if (delivery !== 'old format') throw delivery
     const isUpgraded = await sessions.reading(what, limits(), (signal) =>

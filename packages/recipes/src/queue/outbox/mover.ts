@@ -13,9 +13,11 @@ import { hashOfName } from '../../support/encoding/name-hash.ts'
 import { textOf } from '../format/stored-json.ts'
 import type { Change } from '../writing/changes.ts'
 import { moveRows, tokensIn, type Moved } from '../writing/moves.ts'
+import { labelsOf } from './outbox-keys.ts'
 import type { OutboxLayout } from './outbox-layout.ts'
 import { jobOf } from './outbox-row.ts'
-import type { OutboxRow, OutboxTable } from './outbox-table.ts'
+import type { OutboxStore } from './outbox-store.ts'
+import type { OutboxRow } from './outbox-table.ts'
 
 const recordCount = 16
 
@@ -33,11 +35,13 @@ export interface MoveResult {
 export class Mover {
   readonly #sessions: Sessions
   readonly #layout: OutboxLayout
+  readonly #store: OutboxStore
   readonly #submit: SubmitMove
 
-  constructor(sessions: Sessions, layout: OutboxLayout, submit: SubmitMove) {
+  constructor(sessions: Sessions, layout: OutboxLayout, store: OutboxStore, submit: SubmitMove) {
     this.#sessions = sessions
     this.#layout = layout
+    this.#store = store
     this.#submit = submit
   }
 
@@ -47,16 +51,17 @@ export class Mover {
   }
 
   /** Moves the oldest rows of a queue. They stay in the table until the next move with the same record. */
-  async move(table: OutboxTable, queue: string, signal: AbortSignal): Promise<MoveResult> {
+  async move(queue: string, signal: AbortSignal): Promise<MoveResult> {
+    const [{ keys }, table] = [await this.#store.ready(signal), await this.#store.table()]
     const path = this.recordOf(queue)
     // An outdated record only costs this attempt.
     const record = await inSession(this.#sessions, signal, (one) => one.find(path, { signal }))
     const recorded = record === undefined ? '' : textOf(record.data)
-    const taken = await table.take(queue, tokensIn(recorded), signal)
+    const taken = await table.take(labelsOf(keys), queue, tokensIn(recorded), signal)
     const rows = []
     let obstacle: CoordinationError | undefined
     for (const row of taken) {
-      const job = jobOf(row)
+      const job = jobOf(row, keys)
       if (job === undefined) obstacle ??= unreadableError(queue, row)
       else rows.push({ token: row.token, job })
     }

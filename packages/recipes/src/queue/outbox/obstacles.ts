@@ -2,7 +2,7 @@
 import { localMsOf, type Clock } from '../../support/clock.ts'
 
 /** A lost connection or a short burst needs no report. */
-const patienceMs = 2_000
+export const patienceMs = 2_000
 
 interface Obstacle {
   readonly sinceMs: number

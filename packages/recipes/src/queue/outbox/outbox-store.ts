@@ -1,39 +1,56 @@
 /**
- * An app's access to the outbox table, and what it knows of the database's origin. The outbox's znode has that origin too, so
- * an add needs no connection but its transaction's. Others could all be taken, by transactions that wait for their adds.
+ * An app's access to the outbox table, and what it knows of the outbox's znodes. With those, an add needs no connection but its
+ * transaction's. Others could all be taken, by transactions that wait for their adds.
  */
 import { CoordinationError } from '@conclave/core'
-import { orAborted } from '../../support/abort-signals.ts'
+import { orAborted, type Abortable } from '../../support/abort-signals.ts'
 import { housekeeping } from '../../support/calls/binding.ts'
 import { Deadline } from '../../support/calls/deadline.ts'
 import { inSession, type Sessions } from '../../support/calls/sessions.ts'
-import { localMsOf } from '../../support/clock.ts'
-import { ensureZnode, retry } from '../../support/writes/retry.ts'
-import { textOf } from '../format/stored-json.ts'
-import type { OutboxLayout } from './outbox-layout.ts'
-import type { OpenOutboxTable, OutboxTable } from './outbox-table.ts'
+import { localMsOf, withRealTimers } from '../../support/clock.ts'
+import { areOwn, labelsOf, type OutboxKeys } from './outbox-keys.ts'
+import type { OutboxLayout, OutboxState } from './outbox-layout.ts'
+import type { OutboxDatabase, OutboxTable, Survey } from './outbox-table.ts'
+import { readZnodes, updateZnodes } from './outbox-znodes.ts'
 
 /** Once the setup has taken `slowMs`, an add waits only `briefMs` for it, and so frees the connection that the setup may need. */
 const setup = { slowMs: 5_000, briefMs: 250, maxMs: 60_000 }
 
+interface Setup {
+  readonly beganMs: number
+  readonly state: Promise<OutboxState>
+}
+
 export class OutboxStore {
-  /** The origin that was seen last, by this process or by the sweeper; `undefined` until the outbox's znode is known to exist. */
-  origin: string | undefined
   readonly #sessions: Sessions
   readonly #layout: OutboxLayout
-  readonly #open: OpenOutboxTable
+  readonly #database: OutboxDatabase
+  #state: OutboxState | undefined
+  /** They outlast the znodes, which a return in time can take while rows still need them. */
+  #lastKeys: OutboxKeys = []
   #table: Promise<OutboxTable> | undefined
-  #setup: { readonly beganMs: number; readonly origin: Promise<string> } | undefined
+  #setup: Setup | undefined
 
-  constructor(sessions: Sessions, layout: OutboxLayout, open: OpenOutboxTable) {
+  constructor(sessions: Sessions, layout: OutboxLayout, database: OutboxDatabase) {
     this.#sessions = sessions
     this.#layout = layout
-    this.#open = open
+    this.#database = database
+  }
+
+  /** True once this process has seen that the app uses `tx`. */
+  get isUsed(): boolean {
+    return this.#state !== undefined
+  }
+
+  /** Notes what the znodes say. */
+  note(state: OutboxState | undefined): void {
+    this.#state = state
+    if (state !== undefined && state.keys.length > 0) this.#lastKeys = state.keys
   }
 
   /** Opens the table at the first call, and keeps it until the app has closed. */
   table(): Promise<OutboxTable> {
-    return (this.#table ??= this.#open().then((table) => {
+    return (this.#table ??= this.#database.open().then((table) => {
       const { drained } = this.#sessions
       if (drained.aborted) table.close()
       else drained.onAbort(() => table.close())
@@ -41,52 +58,86 @@ export class OutboxStore {
     }))
   }
 
-  /** Returns the origin, or `undefined` if no process of the app has used `tx`. A linearizable read before it makes that certain. */
-  async findOrigin(signal: AbortSignal): Promise<string | undefined> {
-    if (this.origin !== undefined) return this.origin
-    const { root } = this.#layout
-    const found = await inSession(this.#sessions, signal, (one) => one.find(root, { signal }))
-    // The znode is empty until its setup is complete.
-    return (this.origin ??= (found && textOf(found.data)) || undefined)
+  /** Returns true if a process of the app has used `tx`. A linearizable read before it makes that certain. */
+  async findUse(signal: AbortSignal): Promise<boolean> {
+    if (this.isUsed) return true
+    const layout = this.#layout
+    const znodes = await inSession(this.#sessions, signal, (one) =>
+      readZnodes(one, layout, { signal }),
+    )
+    if (this.#state === undefined) this.note(layout.stateIn(znodes))
+    return this.isUsed
   }
 
-  /** Returns the origin. The app's first call creates the table and the znodes, which outlasts that call. */
-  async prepare(what: string, signal: AbortSignal): Promise<string> {
-    const known = await this.findOrigin(signal)
+  /** Returns the state. If the app has no outbox yet, or has adopted one, this begins the setup, which outlasts the call. */
+  async ready(signal: AbortSignal): Promise<OutboxState> {
+    return (await this.#findOwnState(signal)) ?? orAborted(this.#beginSetup().state, signal)
+  }
+
+  /** Like `ready`, for an add, whose transaction holds a connection meanwhile. */
+  async prepare(what: string, signal: AbortSignal): Promise<OutboxState> {
+    const known = await this.#findOwnState(signal)
     if (known !== undefined) return known
     const { clock } = this.#sessions
-    const { beganMs, origin } = (this.#setup ??= this.#beginSetup())
+    const { beganMs, state } = this.#beginSetup()
     const timeoutMs = Math.max(setup.briefMs, beganMs + setup.slowMs - localMsOf(clock))
-    const waiting = new Deadline({ timeoutMs }, clock, what).awaitAtMost(origin)
+    const waiting = new Deadline({ timeoutMs }, clock, what).awaitAtMost(state)
     const created = await orAborted(waiting, signal)
     if (created !== undefined) return created
     const message = `${what} has added nothing, because the first use of tx sets up the outbox, and the database has not answered that yet: roll back, and try again. If your transactions hold all connections of a pooler, give Conclave a pool of its own`
     throw new CoordinationError('TIMEOUT', message, { outcome: 'not-applied' })
   }
 
-  /** Writes the origin into the outbox's znode. Creates the znodes if they are missing. */
-  async publish(origin: string, signal: AbortSignal): Promise<void> {
-    const { clock, entropy } = this.#sessions
-    const { root, records } = this.#layout
-    await inSession(this.#sessions, signal, async (session) => {
-      const dependencies = { session, clock, entropy }
-      await orAborted(ensureZnode(dependencies, records), signal)
-      await retry(dependencies, () => session.set(root, origin, { signal }), { signal })
-    })
-    this.origin = origin
+  /** Asks the database, and notes its origin. */
+  async survey(signal: AbortSignal): Promise<Survey> {
+    const { keys } = await this.ready(signal)
+    const survey = await (await this.table()).survey(labelsOf(keys), signal)
+    this.#state &&= { ...this.#state, origin: survey.origin }
+    return survey
   }
 
-  #beginSetup(): { readonly beganMs: number; readonly origin: Promise<string> } {
-    const { clock, drained } = this.#sessions
-    const deadline = new Deadline({ timeoutMs: setup.maxMs }, clock, 'the outbox', drained)
-    const create = (): Promise<string> =>
-      deadline.during(async ({ signal }) => {
-        const { origin } = await (await this.table()).survey(signal)
-        // Without the znode, nobody would look for the rows of a producer that dies.
-        await this.publish(origin, signal)
-        return origin
+  /** Brings the znodes up to date, and creates those that are missing. */
+  async publish(origin: string, signal: AbortSignal): Promise<OutboxState> {
+    const { clock, entropy } = this.#sessions
+    const news = { origin, adoption: this.#database.adoption, lastKeys: this.#lastKeys }
+    const state = await inSession(this.#sessions, signal, (session) =>
+      updateZnodes({ session, clock, entropy }, this.#layout, news, signal),
+    )
+    this.note(state)
+    return state
+  }
+
+  /** Runs a request that no caller limits. */
+  limited<T>(
+    timeoutMs: number,
+    over: Abortable,
+    request: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const timers = withRealTimers(this.#sessions.clock)
+    return new Deadline({ timeoutMs }, timers, 'a request for the outbox', over)
+      .explainedBy(this.#sessions)
+      .during(({ signal }) => request(signal))
+  }
+
+  async #findOwnState(signal: AbortSignal): Promise<OutboxState | undefined> {
+    await this.findUse(signal)
+    const keys = this.#state?.keys ?? []
+    return keys.length === 0 || areOwn(keys, this.#database.adoption) ? this.#state : undefined
+  }
+
+  #beginSetup(): Setup {
+    if (this.#setup !== undefined) return this.#setup
+    const { clock, drained, detached } = this.#sessions
+    const create = (): Promise<OutboxState> =>
+      this.limited(setup.maxMs, drained, async (signal) => {
+        const table = await this.table()
+        const { origin } = await table.survey([], signal)
+        // The upkeep tries that again, and reports a failure.
+        await table.upgrade(signal).catch(() => undefined)
+        // Without the znodes, nobody would look for the rows of a producer that dies.
+        return this.publish(origin, signal)
       })
-    const origin = housekeeping(create).finally(() => (this.#setup = undefined))
-    return { beganMs: localMsOf(clock), origin }
+    const state = detached(() => housekeeping(create)).finally(() => (this.#setup = undefined))
+    return (this.#setup = { beganMs: localMsOf(clock), state })
   }
 }

@@ -7,18 +7,39 @@ export interface OutboxRow {
   readonly token: string
   /** The id of the job. */
   readonly id: string
-  /** The job's options, as outbox-row.ts writes them. */
+  /** As outbox-row.ts writes them. Those of a sealed row are its *label*, which begins with `@`. */
   readonly options: Uint8Array
   readonly data: Uint8Array
 }
 
-/** The rows that one call adds in the application's transaction. */
-export interface Insertion {
-  readonly tx: SqlTransaction
-  readonly queue: string
-  readonly rows: readonly OutboxRow[]
-  /** The origin of the ensemble's database. It may be outdated. */
+/**
+ * How the labels of an app's own rows begin. A sealed row with any other label is *foreign*: it has come with a dump of another
+ * service. Only the methods that say so see foreign rows.
+ */
+export type Labels = readonly string[]
+
+/** The database of the ensemble, as one app uses it. */
+export interface OutboxDatabase {
+  /** The setting `adopt` of this process. */
+  readonly adoption?: string | undefined
+  /**
+   * Sets a mark that ends with the transaction, and changes nothing else. It hands that statement to the driver before it returns,
+   * because the connection may serve another transaction a moment later. `token` is random hex digits. Rejects with `BAD_OPTION`
+   * if the database does not answer through `tx`.
+   */
+  mark(tx: SqlTransaction, token: string): Promise<MarkedTransaction>
+  /** Returns the table, without a request to the database. */
+  open(): Promise<OutboxTable>
+}
+
+export interface MarkedTransaction {
+  /** Where the mark is. Only at the ensemble's origin would anybody find the rows. */
   readonly origin: string
+  /**
+   * Inserts rows under the mark, and removes it. Resolves only if the database has confirmed every row. Rejects with `BAD_OPTION` if
+   * the mark is gone. Sends nothing after the signal has aborted.
+   */
+  insert(queue: string, rows: readonly OutboxRow[], signal: AbortSignal): Promise<void>
 }
 
 /** The state of the table. */
@@ -29,23 +50,36 @@ export interface Survey {
   readonly queues: readonly string[]
 }
 
-/** The rows of one app. Every method but `insert` commits by itself, and sees all that was committed before its call. */
-export interface OutboxTable {
-  /** Creates the table if it is missing. */
-  survey(signal: AbortSignal): Promise<Survey>
-  /**
-   * Inserts rows through `tx`, and returns the current origin. Sends nothing after the signal has aborted. Rejects with
-   * `BAD_OPTION` unless `tx` is a transaction on the ensemble's database.
-   */
-  insert(insertion: Insertion, signal: AbortSignal): Promise<string>
-  /** Deletes the rows with the tokens `moved`, in any queue. Returns the oldest remaining rows of `queue`, as many as suit one write. */
-  take(queue: string, moved: readonly string[], signal: AbortSignal): Promise<OutboxRow[]>
-  /** Returns true if a queue has a committed row with this id. */
-  has(queue: string, id: string, signal: AbortSignal): Promise<boolean>
-  /** Deletes the committed rows of a queue. */
-  clear(queue: string, signal: AbortSignal): Promise<void>
-  close(): void
+/** A foreign row, as far as it can be read. */
+export interface ForeignRow extends Pick<OutboxRow, 'token' | 'id'> {
+  readonly queue: string
 }
 
-/** Returns the table of an app, without a request to the database. */
-export type OpenOutboxTable = () => Promise<OutboxTable>
+/** The rows of one app. Every method commits by itself, and sees all that was committed before its call. */
+export interface OutboxTable {
+  /** Creates the table if it is missing. */
+  survey(labels: Labels, signal: AbortSignal): Promise<Survey>
+  /** Deletes the rows with the tokens `moved`, in any queue. Returns the oldest remaining rows of `queue`, as many as suit one write. */
+  take(
+    labels: Labels,
+    queue: string,
+    moved: readonly string[],
+    signal: AbortSignal,
+  ): Promise<OutboxRow[]>
+  /** Returns those of the ids that a committed row of the queue has. */
+  find(
+    labels: Labels,
+    queue: string,
+    ids: readonly string[],
+    signal: AbortSignal,
+  ): Promise<string[]>
+  /** Deletes the committed rows of a queue. */
+  clear(labels: Labels, queue: string, signal: AbortSignal): Promise<void>
+  /** Returns the oldest foreign rows, up to `limit`. */
+  listForeign(labels: Labels, limit: number, signal: AbortSignal): Promise<ForeignRow[]>
+  /** Deletes the rows with these tokens, foreign or not. */
+  delete(tokens: readonly string[], signal: AbortSignal): Promise<void>
+  /** Makes the table keep its rows in the order of their commits, unless it does. Rejects if that is not possible. */
+  upgrade(signal: AbortSignal): Promise<void>
+  close(): void
+}

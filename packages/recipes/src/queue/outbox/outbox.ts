@@ -4,20 +4,20 @@
  */
 import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { orAborted } from '../../support/abort-signals.ts'
-import { unbound } from '../../support/calls/binding.ts'
+import { orAborted, type Abortable } from '../../support/abort-signals.ts'
 import type { Sessions } from '../../support/calls/sessions.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { orUnknown } from '../../support/writes/unknown-outcome.ts'
 import type { CheckedJob } from '../arguments.ts'
 import type { QueueHost } from '../queue-state.ts'
-import type { AddedJob, SqlTransaction } from '../types.ts'
+import type { InsertedJob, SqlTransaction } from '../types.ts'
 import { Mover, type SubmitMove } from './mover.ts'
+import { labelsOf } from './outbox-keys.ts'
 import { OutboxLayout } from './outbox-layout.ts'
-import { rowOf } from './outbox-row.ts'
+import { rowOf, sealed } from './outbox-row.ts'
 import { OutboxStore } from './outbox-store.ts'
-import type { OpenOutboxTable, OutboxTable } from './outbox-table.ts'
+import type { MarkedTransaction, OutboxDatabase, OutboxRow } from './outbox-table.ts'
 import { Poller } from './poller.ts'
+import { RowLookups } from './row-lookups.ts'
 
 /** As for the other calls of a queue. */
 const defaultTimeoutMs = 10_000
@@ -26,7 +26,7 @@ const defaultTimeoutMs = 10_000
 export interface OutboxSource {
   readonly appPath: string
   readonly pathOf: (queue: string) => string
-  readonly open: OpenOutboxTable
+  readonly database: OutboxDatabase
 }
 
 /** One call on the rows of a queue. */
@@ -38,17 +38,22 @@ export interface OutboxCall extends Call {
 
 export class Outbox {
   readonly #sessions: Sessions
+  readonly #database: OutboxDatabase
   readonly #layout: OutboxLayout
   readonly #store: OutboxStore
   readonly #mover: Mover
+  readonly #lookups: RowLookups
   readonly #poller: Poller
 
-  constructor(host: QueueHost, { appPath, open }: OutboxSource, submit: SubmitMove) {
-    this.#sessions = host.sessions
+  constructor(host: QueueHost, { appPath, database }: OutboxSource, submit: SubmitMove) {
+    const { sessions } = host
+    this.#sessions = sessions
+    this.#database = database
     this.#layout = new OutboxLayout(appPath)
-    this.#store = new OutboxStore(host.sessions, this.#layout, open)
-    this.#mover = new Mover(host.sessions, this.#layout, submit)
-    this.#poller = unbound(() => new Poller(host, this.#layout, this.#store, this.#mover))
+    this.#store = new OutboxStore(sessions, this.#layout, database)
+    this.#mover = new Mover(sessions, this.#layout, this.#store, submit)
+    this.#lookups = new RowLookups(sessions, this.#store, this.#mover)
+    this.#poller = new Poller(host, this.#layout, this.#store, this.#mover)
   }
 
   /** What keeps rows in the table, as far as this process has tried to move them. */
@@ -58,92 +63,90 @@ export class Outbox {
 
   /** False if no process of the app has used `tx`, as far as the watch of this one has reported. */
   get mayBeUsed(): boolean {
-    return this.#store.origin !== undefined || !this.#poller.hasLooked
+    return this.#store.isUsed || !this.#poller.hasLooked
   }
 
-  /** Inserts the rows of jobs. An error of the driver passes unchanged, because applications repeat transactions by its code. */
+  /**
+   * Inserts the rows of jobs into the transaction that `tx` is in now. An error of the driver passes unchanged, because applications
+   * repeat transactions by its code.
+   */
   async add(
     call: OutboxCall,
     tx: SqlTransaction,
     jobs: readonly CheckedJob[],
-  ): Promise<AddedJob[]> {
-    const { what, queue } = call
-    const rows = jobs.map((job) => rowOf(job, this.#sessions.entropy.id()))
-    await this.#sessions.awaitStart?.(what, this.#layout.root, call)
-    await this.#sessions.writing(what, limitsOf(call), async (signal) => {
-      const origin = await this.#store.prepare(what, signal)
-      const table = await this.#store.table()
-      signal.throwIfAborted()
-      try {
-        const inserting = table.insert({ tx, queue, rows, origin }, signal)
-        this.#store.origin = await orAborted(inserting, signal)
-      } catch (error) {
-        throw signal.aborted ? interruptedError(signal.reason) : error
-      } finally {
-        // After a failure too: a poll creates a table that was dropped, and learns the origin.
-        this.#poller.onAdded()
-      }
-    })
-    return rows.map(({ id }) => ({ id, isNew: true }))
+  ): Promise<InsertedJob[]> {
+    const { entropy } = this.#sessions
+    const rows = jobs.map((job) => rowOf(job, entropy.id()))
+    // No wait may come before this.
+    const marking = this.#database.mark(tx, entropy.id())
+    marking.catch(() => undefined)
+    await this.#sessions.awaitStart?.(call.what, this.#layout.root, call)
+    await this.#sessions.writing(call.what, limitsOf(call), async (signal) =>
+      this.#insert(call, await orAborted(marking, signal), rows, signal),
+    )
+    return rows.map(({ id }) => ({ id }))
   }
 
   /** Returns true if a process of the app has used `tx`. */
-  async isUsed(call: OutboxCall): Promise<boolean> {
-    const find = (signal: AbortSignal) => this.#store.findOrigin(signal)
-    return (await this.#sessions.reading(call.what, limitsOf(call), find)) !== undefined
+  isUsed(call: OutboxCall): Promise<boolean> {
+    return this.#reading(call, (signal) => this.#store.findUse(signal))
   }
 
-  /** Makes one move if the job with this id is in the table, and returns whether it was. Rejects if the job is stuck there. */
-  advance(call: OutboxCall, id: string): Promise<boolean> {
-    return this.#withTable(call, (table, signal) => this.#advance(table, call.queue, id, signal))
+  /** Resolves once the committed rows with this id are jobs. Rejects if such a row is stuck. */
+  afterRowsOf(queue: string, id: string, signal: Abortable): Promise<void> {
+    return this.#lookups.afterRowsOf(queue, id, signal)
   }
 
-  /** Calls `write` once no row with this id is left in the table. `close()` waits for both. Rejects if such a row is stuck. */
-  async afterRowsOf<T>(call: OutboxCall, id: string, write: () => Promise<T>): Promise<T> {
-    const starting = this.#sessions.awaitStart?.(call.what, this.#layout.root, call)
-    // `close()` waits only for a write that has begun before it.
-    if (starting !== undefined) await starting
-    return this.#sessions.writing(call.what, limitsOf(call), async (signal) => {
-      if ((await this.#store.findOrigin(signal)) !== undefined) {
-        const table = await this.#store.table()
-        while (await orAborted(this.#advance(table, call.queue, id, signal), signal));
-      }
-      return orUnknown(call.what, write(), signal)
-    })
+  /** The same within the limits of a call. */
+  moveRowsOf(call: OutboxCall, id: string): Promise<void> {
+    return this.#reading(call, (signal) => this.afterRowsOf(call.queue, id, signal))
   }
 
   /** Makes one move, so that the queue has a job if its table had any. Rejects if rows are stuck. */
   moveSome(call: OutboxCall): Promise<void> {
-    return this.#withTable(call, async (table, signal) => {
-      const { hasMoved, obstacle } = await this.#mover.move(table, call.queue, signal)
+    return this.#reading(call, async (signal) => {
+      const { hasMoved, obstacle } = await this.#mover.move(call.queue, signal)
       if (!hasMoved && obstacle !== undefined) throw obstacle
     })
   }
 
   /** Deletes the committed rows of a queue. */
   clear(call: OutboxCall): Promise<void> {
-    return this.#withTable(call, (table, signal) => table.clear(call.queue, signal))
+    return this.#reading(call, async (signal) => {
+      const { keys } = await this.#store.ready(signal)
+      await (await this.#store.table()).clear(labelsOf(keys), call.queue, signal)
+    })
   }
 
-  async #advance(
-    table: OutboxTable,
-    queue: string,
-    id: string,
+  async #insert(
+    { what, queue }: OutboxCall,
+    marked: MarkedTransaction,
+    rows: readonly OutboxRow[],
     signal: AbortSignal,
-  ): Promise<boolean> {
-    if (!(await table.has(queue, id, signal))) return false
-    const { hasMoved, obstacle } = await this.#mover.move(table, queue, signal)
-    // The move has deleted the row if it was a job already.
-    if (hasMoved || obstacle === undefined || !(await table.has(queue, id, signal))) return true
-    throw obstacle
+  ): Promise<void> {
+    const { origin } = marked
+    const known = await this.#store.prepare(what, signal)
+    // A restart of the server changes the origin too.
+    if (origin !== known.origin && origin !== (await this.#store.survey(signal)).origin) {
+      const message =
+        'option tx is a transaction on another database than ENSEMBLE, where nobody would find the job: use the same database for both'
+      throw new CoordinationError('BAD_OPTION', message)
+    }
+    const key = known.sealsRows ? known.keys.at(-1) : undefined
+    const stored = key === undefined ? rows : rows.map((row) => sealed(row, key, origin))
+    try {
+      await orAborted(marked.insert(queue, stored, signal), signal)
+    } catch (error) {
+      throw signal.aborted ? interruptedError(signal.reason) : error
+    } finally {
+      // After a failure too: a poll creates a table that was dropped.
+      this.#poller.onAdded()
+    }
   }
 
-  #withTable<T>(
-    call: OutboxCall,
-    task: (table: OutboxTable, signal: AbortSignal) => Promise<T>,
-  ): Promise<T> {
-    return this.#sessions.reading(call.what, limitsOf(call), async (signal) =>
-      orAborted(task(await this.#store.table(), signal), signal),
+  #reading<T>(call: OutboxCall, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#sessions.reading(call.what, limitsOf(call), (signal) =>
+      orAborted(task(signal), signal),
     )
   }
 }

@@ -10,15 +10,16 @@ import { localMsOf, withRealTimers, type Clock } from '../../support/clock.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import type { QueueHost } from '../queue-state.ts'
 import type { Mover } from './mover.ts'
-import { Obstacles } from './obstacles.ts'
+import { Obstacles, patienceMs } from './obstacles.ts'
 import type { OutboxLayout } from './outbox-layout.ts'
 import type { OutboxStore } from './outbox-store.ts'
-import type { OutboxTable } from './outbox-table.ts'
 import { SweeperElection } from './sweeper-election.ts'
+import { upkeepTasks } from './upkeep.ts'
 
 const pause = { fromMs: 8, upToMs: 1_000 }
 /** For this long after its last add, or its resignation, a process does not rely on the sweeper. */
 const ownPollsMs = 30_000
+const upkeepMs = 30_000
 /** The limit of each request of a poll, and that of the whole last poll in `close()`. */
 const limits = { requestMs: 10_000, lastPollMs: 1_000 }
 const names = {
@@ -33,6 +34,7 @@ export class Poller {
   hasLooked = false
   readonly #host: QueueHost
   readonly #timers: Clock
+  readonly #appPath: string
   readonly #store: OutboxStore
   readonly #mover: Mover
   readonly #election: SweeperElection
@@ -40,6 +42,7 @@ export class Poller {
   /** All of these are local times. */
   #addedMs = -Infinity
   #resignedMs = -Infinity
+  #upkeepDueMs = -Infinity
   /** Until when each queue is left alone that has refused its rows. */
   readonly #refusingUntilMs = new Map<string, number>()
 
@@ -47,6 +50,7 @@ export class Poller {
     const { sessions, onError } = host
     this.#host = host
     this.#timers = withRealTimers(sessions.clock)
+    this.#appPath = layout.appPath
     this.#store = store
     this.#mover = mover
     this.obstacles = new Obstacles(this.#timers, onError)
@@ -54,13 +58,13 @@ export class Poller {
     this.#election = new SweeperElection(sessions, layout, {
       onChange: () => {
         this.hasLooked = true
-        store.origin = this.#election.origin || undefined
+        store.note(this.#election.state)
         this.#wakeup.wake()
       },
       onTrouble: (error) => {
         this.hasLooked = true
         // An app that has never used `tx` may lack the permission, and loses nothing.
-        if (store.origin !== undefined) this.obstacles.note(names.election, error)
+        if (store.isUsed) this.obstacles.note(names.election, error)
       },
     })
     sessions.inBackground(names.election, () => this.#election.run())
@@ -91,6 +95,7 @@ export class Poller {
       }
       await this.#timers.sleep(pause.fromMs)
       const result = await this.#poll(closing)
+      if (result !== 'failed') await this.#maybeKeepUp(closing)
       // Adds must not hurry the attempts on a database that fails.
       if (result === 'failed') await this.#timers.sleep(pause.upToMs, closing.signal).catch(ignore)
       if (result !== 'idle') continue
@@ -117,18 +122,17 @@ export class Poller {
   /** Makes one move for each queue that has rows. Never rejects. */
   async #poll(over: Abortable): Promise<'idle' | 'moved' | 'failed'> {
     try {
-      const table = await this.#store.table()
-      const { origin, queues } = await this.#limited(over, (signal) => table.survey(signal))
-      if (origin !== this.#election.origin && (this.#election.isSweeper || !this.#election.origin))
+      const { origin, queues } = await this.#limited(over, (signal) => this.#store.survey(signal))
+      if (this.#election.isSweeper && origin !== this.#election.state?.origin)
         await this.#limited(over, (signal) => this.#store.publish(origin, signal))
-      this.#store.origin = origin
-      this.obstacles.keepOnly(new Set([names.election, ...queues.map(names.of)]))
+      const lasting = [names.election, ...upkeepTasks.keys()]
+      this.obstacles.keepOnly(new Set([...lasting, ...queues.map(names.of)]))
       const nowMs = localMsOf(this.#timers)
       for (const [queue, untilMs] of this.#refusingUntilMs)
         if (untilMs <= nowMs) this.#refusingUntilMs.delete(queue)
       const due = queues.filter((queue) => !this.#refusingUntilMs.has(queue))
       const byRecord = Map.groupBy(due, (queue) => this.#mover.recordOf(queue))
-      const moves = byRecord.values().map((some) => this.#moveEach(table, some, over))
+      const moves = byRecord.values().map((some) => this.#moveEach(some, over))
       return (await Promise.all(moves)).includes(true) ? 'moved' : 'idle'
     } catch (error) {
       this.#onFailure(names.table, error, over)
@@ -137,12 +141,12 @@ export class Poller {
   }
 
   /** Returns true if rows have moved. */
-  async #moveEach(table: OutboxTable, queues: string[], over: Abortable): Promise<boolean> {
+  async #moveEach(queues: string[], over: Abortable): Promise<boolean> {
     let hasMoved = false
     for (const queue of queues) {
       let isRefusing = true
       try {
-        const result = await this.#limited(over, (signal) => this.#mover.move(table, queue, signal))
+        const result = await this.#limited(over, (signal) => this.#mover.move(queue, signal))
         this.obstacles.note(names.of(queue), result.obstacle)
         hasMoved ||= result.hasMoved
         isRefusing = !result.hasMoved && result.obstacle !== undefined
@@ -152,6 +156,19 @@ export class Poller {
       if (isRefusing) this.#refusingUntilMs.set(queue, localMsOf(this.#timers) + pause.upToMs / 2)
     }
     return hasMoved
+  }
+
+  async #maybeKeepUp(over: Abortable): Promise<void> {
+    if (localMsOf(this.#timers) < this.#upkeepDueMs) return
+    let hasNewFailure = false
+    for (const [name, task] of upkeepTasks) {
+      const running = this.#limited(over, (signal) => task(this.#store, this.#appPath, signal))
+      const failure = await running.then(ignore, (error: unknown) => error)
+      if (over.aborted) return
+      this.obstacles.note(name, failure)
+      hasNewFailure ||= failure !== undefined && !this.obstacles.isReported(name)
+    }
+    this.#upkeepDueMs = localMsOf(this.#timers) + (hasNewFailure ? patienceMs : upkeepMs)
   }
 
   /** A sweeper resigns only after the report, so that each process in turn tells what it lacks. */
@@ -164,10 +181,7 @@ export class Poller {
   }
 
   #limited<T>(over: Abortable, request: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const what = 'a request for the outbox'
-    return new Deadline({ timeoutMs: limits.requestMs }, this.#timers, what, over)
-      .explainedBy(this.#host.sessions)
-      .during(({ signal }) => request(signal))
+    return this.#store.limited(limits.requestMs, over, request)
   }
 }
 

@@ -11,8 +11,7 @@ import { ignoring, isEnding } from '../../support/error-codes.ts'
 import { ZnodeView } from '../../support/ownership/znode-view.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import { retry } from '../../support/writes/retry.ts'
-import { textOf } from '../format/stored-json.ts'
-import type { OutboxLayout } from './outbox-layout.ts'
+import type { OutboxLayout, OutboxState } from './outbox-layout.ts'
 
 /** After a resignation, the other processes have this much time to take over. */
 const resignedMs = 1_000
@@ -20,15 +19,15 @@ const afterFailure = { fromMs: 1_000, upToMs: 60_000 }
 
 /** What the election tells its outbox. */
 export interface ElectionListener {
-  /** Called whenever `origin` or `isSweeper` may have changed. */
+  /** Called whenever `state` or `isSweeper` may have changed. */
   onChange(): void
   /** Called with the reason why this process cannot take part, and with `undefined` once it can. */
   onTrouble(error: unknown): void
 }
 
 export class SweeperElection {
-  /** The data of the outbox's znode; `undefined` while there is none. */
-  origin: string | undefined
+  /** What the outbox's znodes say; `undefined` until the app uses `tx`. */
+  state: OutboxState | undefined
   isSweeper = false
   readonly #sessions: Sessions
   readonly #timers: Clock
@@ -88,7 +87,7 @@ export class SweeperElection {
     const [outbox, elected] = [znodes.get(root), znodes.get(sweeper)]
     const isResigning = this.#shouldResign && elected?.stat.ephemeralOwner === session.id
     this.#shouldResign = false
-    this.origin = outbox && textOf(outbox.data)
+    this.state = this.#layout.stateIn(znodes)
     this.isSweeper = elected?.stat.ephemeralOwner === session.id && !isResigning
     this.#listener.onChange()
     const dependencies = { session, clock: this.#timers, entropy: this.#sessions.entropy }

@@ -8,6 +8,7 @@
  *
  * A binding also knows which of those writes are pending, because the ownership ends only after them.
  */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { link, listen, type LinkedSignal } from '../abort-signals.ts'
@@ -234,6 +235,11 @@ export async function asPendingWrite<T>(list: PendingWrites, call: () => Promise
 /** Calls `fn` outside every binding. For loops and listeners, which a callback only happens to start. */
 export function unbound<T>(fn: () => T): T {
   return callers.without(() => HandleScope.outside(() => exemptUpTo.without(fn)))
+}
+
+/** Returns a function like `unbound` that also returns to the current async context. */
+export function detacher(): <T>(fn: () => T) => T {
+  return unbound(() => AsyncLocalStorage.snapshot())
 }
 
 /** Like `unbound`, for Conclave's own writes. They are no owner's, so not even a lost handle refuses them. */

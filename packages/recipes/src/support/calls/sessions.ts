@@ -13,7 +13,7 @@ import { Deadline } from './deadline.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
 import type { Admission } from './admission.ts'
-import type { Bindings } from './binding.ts'
+import { detacher, type Bindings } from './binding.ts'
 import type { StorageWitness } from './storage-outage.ts'
 import { asWaitTimeout } from './wait-timeout.ts'
 import { pendingWritesOf, type PendingWrites } from './pending-writes.ts'
@@ -56,13 +56,15 @@ export interface Sessions extends StorageWitness, Pick<Session, 'commonVersion'>
    * owner's callback is cancelled when the owner's session ends.
    */
   writing: Sessions['during']
+  /** Calls `fn` in the async context of `join`. A loop or a timer must not stay in the trace of the request that happens to start it. */
+  readonly detached: <T>(fn: () => T) => T
   /**
    * Runs a task that lasts until `closing`, with a signal that aborts at the flush deadline. `close` waits for it. Unlike a
    * call, it does not keep a stopping process alive.
    */
   inBackground(name: string, task: (flushed: AbortSignal) => Promise<void>): void
-  /** Runs `work` in each session until it is stopped. */
-  eachSession(
+  /** Runs a recipe's own loop in each session, `detached`, until it is stopped. */
+  inEachSession(
     name: string,
     work: (session: Session, signal: AbortSignal) => Promise<void>,
   ): { stop(): Promise<void> }
@@ -70,7 +72,7 @@ export interface Sessions extends StorageWitness, Pick<Session, 'commonVersion'>
 
 /** Wraps a single session as a provider. Returns a provider unchanged. */
 export function sessionsOf(given: Session | Sessions, clock: Clock, entropy: Entropy): Sessions {
-  return 'eachSession' in given ? given : new OneSession(given, clock, entropy)
+  return 'inEachSession' in given ? given : new OneSession(given, clock, entropy)
 }
 
 /** Runs the task, and retries it in the next session whenever it fails because its session has ended. */
@@ -115,6 +117,7 @@ class OneSession implements Sessions {
   readonly entropy: Entropy
   readonly closing = link()
   readonly drained = this.closing
+  readonly detached = detacher()
   readonly pendingWrites: PendingWrites
   readonly #session: Session
 
@@ -165,15 +168,15 @@ class OneSession implements Sessions {
   readonly writing: Sessions['during'] = (...call) => this.reading(...call).catch(asWaitTimeout)
 
   inBackground(name: string, task: (flushed: AbortSignal) => Promise<void>): void {
-    this.during(name, undefined, task).catch(() => undefined)
+    this.detached(() => this.during(name, undefined, task)).catch(() => undefined)
   }
 
-  eachSession(
+  inEachSession(
     name: string,
     work: (session: Session, signal: AbortSignal) => Promise<void>,
   ): { stop(): Promise<void> } {
     const stopping = link(this.#session.alive)
-    const ended = this.#repeat(work, stopping.signal).catch(() => undefined)
+    const ended = this.detached(() => this.#repeat(work, stopping.signal)).catch(() => undefined)
     return {
       stop: () => {
         stopping.abort(new CoordinationError('ABORTED', `${name} was stopped`))

@@ -6,7 +6,7 @@
  * backpressure, timeouts, session changes, the `outcome` of errors, and the flush at shutdown.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { orAborted, whenAborted } from '../abort-signals.ts'
+import { orAborted, whenAborted, type Abortable } from '../abort-signals.ts'
 import { isEnding, isMemoryFull, isOutcomeUnknown } from '../error-codes.ts'
 import {
   CallTimeouts,
@@ -38,6 +38,12 @@ export interface QueuedWrite<Item, Result> {
  * that it never will be.
  */
 export type FindOutcome = (session: Session) => Promise<void>
+
+/**
+ * A function *holds* a call until its promise resolves, and fails the call if that rejects. The promise must settle when `over`
+ * aborts. The later calls of the lane wait behind a held one, except those that go `ahead`.
+ */
+export type WriteOrder = 'ahead' | ((over: Abortable) => Promise<void>)
 
 /** The recipe's part of the queue: writes one batch of a lane. */
 export interface BatchWriter<Item, Result> {
@@ -102,6 +108,7 @@ export class WriteQueue<
     item: Item,
     size: number | 'free',
     options?: TimedCall,
+    order?: WriteOrder,
   ): Promise<Result> {
     const count = size === 'free' ? 0 : 1
     const bytes = size === 'free' ? 0 : size
@@ -125,7 +132,7 @@ export class WriteQueue<
       lane.onSettled()
     })
     this.#sessions.bindings?.ofWrite(path)?.cancelAtLoss(call.over, (error) => call.fail(error))
-    if (!call.isSettled) lane.add({ item, call })
+    if (!call.isSettled) lane.add({ item, call }, order)
     return call.promise
   }
 
@@ -147,8 +154,8 @@ export class WriteQueue<
   /** At shutdown, waits for the calls that are already queued. Fails the remaining calls when `over` aborts. */
   async #flush(over: AbortSignal): Promise<void> {
     await whenAborted(this.#sessions.closing)
-    const calls = [...this.#lanes.values()].flatMap(({ waiting }) =>
-      waiting.map(({ call }) => call),
+    const calls = [...this.#lanes.values()].flatMap(({ waiting, held }) =>
+      [...waiting, ...(held ?? [])].map(({ call }) => call),
     )
     await orAborted(Promise.allSettled(calls.map(({ promise }) => promise)), over).catch(
       (error: unknown) => {
@@ -160,7 +167,8 @@ export class WriteQueue<
 
   #addLane(path: string): Lane<Item, Result, Writer> {
     if (this.#lanes.size >= this.#pruneAt) {
-      for (const [other, { isBusy }] of this.#lanes) if (!isBusy) this.#lanes.delete(other)
+      for (const [other, { isBusy, held }] of this.#lanes)
+        if (!isBusy && held === undefined) this.#lanes.delete(other)
       this.#pruneAt = this.#lanes.size + maxIdleLanes
     }
     const writer = this.#options.writerOf(path)
@@ -187,11 +195,15 @@ export class Lane<
   readonly writer: Writer
   /** True while calls wait, or the outcome of a batch is unknown. */
   isBusy = false
+  /** The calls that are held, or wait behind one that is; `undefined` if there are none. */
+  held: Set<QueuedWrite<Item, Result>> | undefined
   readonly #sessions: Sessions
   readonly #timeouts: CallTimeouts
   readonly #room: BacklogRoom
   readonly #admission: Admission | undefined
   #writes: QueuedWrite<Item, Result>[] = []
+  /** Resolves when the last of `held` has been released. */
+  #released: Promise<void> | undefined
   /** How many of `#writes` are settled. */
   #settledCount = 0
   /** How many calls the current batch has settled. */
@@ -243,7 +255,11 @@ export class Lane<
     this.#room.wasMemoryFull = true
   }
 
-  add(write: QueuedWrite<Item, Result>): void {
+  add(write: QueuedWrite<Item, Result>, order?: WriteOrder): void {
+    if (order !== 'ahead' && (order ?? this.held) !== undefined) {
+      this.#hold(write, order?.(write.call.over))
+      return
+    }
     this.#writes.push(write)
     if (!this.isBusy) void this.#writeAll()
   }
@@ -265,6 +281,16 @@ export class Lane<
     this.#settledCount += 1
     this.#wokenCount += 1
     if (this.#settledCount > this.#writes.length / 2) this.#dropSettled()
+  }
+
+  #hold(write: QueuedWrite<Item, Result>, ready: Promise<void> | undefined): void {
+    const held = (this.held ??= new Set()).add(write)
+    const own = ready?.catch((error: unknown) => write.call.fail(error))
+    this.#released = Promise.all([this.#released, own]).then(() => {
+      held.delete(write)
+      if (held.size === 0) this.held = this.#released = undefined
+      if (!write.call.isSettled) this.add(write, 'ahead')
+    })
   }
 
   get #hasWork(): boolean {

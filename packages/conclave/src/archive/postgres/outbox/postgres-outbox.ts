@@ -3,13 +3,13 @@ import { CoordinationError } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import {
   orAborted,
-  type Insertion,
+  type ForeignRow,
+  type Labels,
   type OutboxRow,
   type OutboxTable,
   type Survey,
 } from '@conclave/recipes'
 import { loadSdk } from '../../sdk/load-sdk.ts'
-import type { PostgresTable } from '../../url/postgres-options.ts'
 import { createTable, refusePublished } from '../postgres-creation.ts'
 import {
   codeOf,
@@ -21,15 +21,10 @@ import { PostgresHosts } from '../postgres-hosts.ts'
 import { PostgresLane } from '../postgres-lane.ts'
 import { PostgresPasswords } from '../postgres-passwords.ts'
 import type { Driver, Row } from '../postgres-session.ts'
-import { sqlName } from '../postgres-statements.ts'
-import { insertRows } from './outbox-insertion.ts'
-import {
-  outboxPlaceOf,
-  outboxStatementsFor,
-  sqlNameOf,
-  type OutboxPlace,
-  type OutboxStatements,
-} from './outbox-statements.ts'
+import { sqlName, sqlNameOf, stopTruncation } from '../postgres-statements.ts'
+import { commitOrderOf } from './commit-order.ts'
+import { outboxCreationOf, type OutboxPlace } from './outbox-place.ts'
+import { outboxStatementsFor, type OutboxStatements } from './outbox-statements.ts'
 
 const maxAttempts = 4
 
@@ -39,30 +34,30 @@ export class PostgresOutbox implements OutboxTable {
   readonly #passwords: PostgresPasswords
   readonly #lane: PostgresLane
 
-  constructor(objects: PostgresTable, appPath: string) {
+  constructor(place: OutboxPlace) {
     const driver = loadSdk('pg', 'the option tx') as Driver
     // A mover deletes, so a read-only host is of no use.
-    const login = { ...objects.login, prefersWritable: true }
-    this.#place = outboxPlaceOf(objects, appPath)
-    this.#statements = outboxStatementsFor(this.#place)
+    const login = { ...place.login, prefersWritable: true }
+    this.#place = place
+    this.#statements = outboxStatementsFor(place)
     this.#passwords = new PostgresPasswords(login)
     const hosts = new PostgresHosts(login.servers)
     this.#lane = new PostgresLane({ driver, login, hosts, passwords: this.#passwords })
   }
 
-  async survey(signal: AbortSignal): Promise<Survey> {
-    const [{ origin = '', queues = '' } = {}] = await this.#run('survey', this.#keyOf(), signal)
-    return { origin, queues: queues === '' ? [] : queues.split(' ').map(textOfHex) }
+  async survey(labels: Labels, signal: AbortSignal): Promise<Survey> {
+    const [found] = await this.#run(this.#statements.survey, this.#keyOf(labels), signal)
+    return { origin: found?.['origin'] ?? '', queues: textsOfHex(found?.['queues']) }
   }
 
-  insert(insertion: Insertion, signal: AbortSignal): Promise<string> {
-    const readOrigin = async (limit: AbortSignal): Promise<string> =>
-      (await this.#run('origin', [], limit))[0]?.['origin'] ?? ''
-    return insertRows(this.#place, insertion, readOrigin, signal)
-  }
-
-  async take(queue: string, moved: readonly string[], signal: AbortSignal): Promise<OutboxRow[]> {
-    const rows = await this.#run('take', [...this.#keyOf(queue), moved], signal)
+  async take(
+    labels: Labels,
+    queue: string,
+    moved: readonly string[],
+    signal: AbortSignal,
+  ): Promise<OutboxRow[]> {
+    const values = [...this.#keyOf(labels), Buffer.from(queue), moved]
+    const rows = await this.#run(this.#statements.take, values, signal)
     return rows.map(({ token = '', id = '', options = '', data = '' }) => ({
       token,
       id: textOfHex(id),
@@ -71,12 +66,48 @@ export class PostgresOutbox implements OutboxTable {
     }))
   }
 
-  async has(queue: string, id: string, signal: AbortSignal): Promise<boolean> {
-    return (await this.#run('has', this.#keyOf(queue, id), signal)).length > 0
+  async find(
+    labels: Labels,
+    queue: string,
+    ids: readonly string[],
+    signal: AbortSignal,
+  ): Promise<string[]> {
+    const values = [...this.#keyOf(labels), Buffer.from(queue), ids.map((id) => Buffer.from(id))]
+    const [found] = await this.#run(this.#statements.find, values, signal)
+    return textsOfHex(found?.['ids'])
   }
 
-  async clear(queue: string, signal: AbortSignal): Promise<void> {
-    await this.#run('clear', this.#keyOf(queue), signal)
+  async clear(labels: Labels, queue: string, signal: AbortSignal): Promise<void> {
+    await this.#run(this.#statements.clear, [...this.#keyOf(labels), Buffer.from(queue)], signal)
+  }
+
+  async listForeign(labels: Labels, limit: number, signal: AbortSignal): Promise<ForeignRow[]> {
+    const values = [...this.#keyOf(labels), limit]
+    const rows = await this.#run(this.#statements.listForeign, values, signal)
+    return rows.map(({ token = '', queue = '', id = '' }) => ({
+      token,
+      queue: textOfHex(queue),
+      id: textOfHex(id),
+    }))
+  }
+
+  async delete(tokens: readonly string[], signal: AbortSignal): Promise<void> {
+    await this.#run(this.#statements.delete, [tokens], signal)
+  }
+
+  async upgrade(signal: AbortSignal): Promise<void> {
+    const { check, install } = commitOrderOf(this.#place)
+    const [table] = await this.#run(check, [], signal)
+    const isOwner = table?.['is_owner'] === 't'
+    if (isOwner) await this.#run(stopTruncation(this.#place), [], signal)
+    if (table?.['is_ordered'] === 't') return
+    const cause = isOwner
+      ? await this.#lane.query(install, [], signal).then(() => undefined, messageOf)
+      : `the role ${sqlName(this.#place.login.user)} does not own the table`
+    if (cause === undefined) return
+    const { schema, table: name } = this.#place
+    const message = `the jobs of concurrent transactions can start out of order, because ${schema}.${name} lacks a working trigger, and Conclave could not add it (${cause}): let the table's owner run \`${install.replaceAll(/\s+/g, ' ')}\``
+    throw new CoordinationError('STORAGE_FAILED', message)
   }
 
   close(): void {
@@ -84,25 +115,27 @@ export class PostgresOutbox implements OutboxTable {
     this.#passwords.close()
   }
 
-  #keyOf(...names: readonly string[]): unknown[] {
+  /** A label has no character that is special to LIKE. */
+  #keyOf(labels: Labels): unknown[] {
     const { prefix, appPath } = this.#place
-    return [prefix, ...[appPath, ...names].map((name) => Buffer.from(name))]
+    return [prefix, Buffer.from(appPath), labels.map((label) => `${label}%`)]
   }
 
   /** Rejects with the signal's reason, or with `STORAGE_FAILED`. */
-  #run(name: keyof OutboxStatements, values: unknown[], signal: AbortSignal): Promise<Row[]> {
-    return orAborted(this.#attempt(this.#statements[name], values, signal), signal).catch(
-      (cause: unknown) => {
-        signal.throwIfAborted()
-        const { schema, table } = this.#place
-        const message = `the outbox table ${schema}.${table} cannot be used: ${messageOf(cause)}`
-        throw new CoordinationError('STORAGE_FAILED', message, { cause })
-      },
-    )
+  async #run(statement: string, values: unknown[], signal: AbortSignal): Promise<Row[]> {
+    try {
+      const rows = await orAborted(this.#attempt(statement, values, signal), signal)
+      if (rows[0]?.['is_secured'] === 't') await orAborted(this.#refuseHiddenRows(signal), signal)
+      return rows
+    } catch (cause) {
+      signal.throwIfAborted()
+      const { schema, table } = this.#place
+      const message = `the outbox table ${schema}.${table} cannot be used: ${messageOf(cause)}`
+      throw new CoordinationError('STORAGE_FAILED', message, { cause })
+    }
   }
 
   async #attempt(statement: string, values: unknown[], signal: AbortSignal): Promise<Row[]> {
-    const creation = { place: this.#place, statement: this.#statements.createTable }
     for (let attempt = 1; ; attempt += 1) {
       try {
         return await this.#lane.query(statement, values, signal)
@@ -111,10 +144,21 @@ export class PostgresOutbox implements OutboxTable {
         if (attempt === maxAttempts || !(isMissing || isSerializationFailure(error)))
           throw this.#failureOf(error)
         if (!isMissing) continue
+        const creation = outboxCreationOf(this.#place)
         await refusePublished(this.#lane, creation, signal)
         await createTable(this.#lane, creation, signal)
       }
     }
+  }
+
+  /** Row-level security raises no error. A row that it hides would never run, and one that it keeps from deletion would run again. */
+  async #refuseHiddenRows(signal: AbortSignal): Promise<void> {
+    const [policies] = await this.#attempt(this.#statements.policies, [], signal)
+    if (policies?.['admits_all'] === 't') return
+    const [name, role] = [sqlNameOf(this.#place), sqlName(this.#place.login.user)]
+    throw new Error(
+      `row-level security can hide its rows from ${role}: let the table's owner run \`ALTER TABLE ${name} DISABLE ROW LEVEL SECURITY\`, or give that role a policy with USING (true) for SELECT and DELETE`,
+    )
   }
 
   #failureOf(error: unknown): Error {
@@ -127,6 +171,10 @@ export class PostgresOutbox implements OutboxTable {
       `access is denied: let the table's owner run \`GRANT USAGE ON SCHEMA ${sqlName(schema)} TO ${role}; GRANT SELECT, DELETE ON ${sqlNameOf(this.#place)} TO ${role}\``,
     )
   }
+}
+
+function textsOfHex(list = ''): string[] {
+  return list === '' ? [] : list.split(' ').map(textOfHex)
 }
 
 function textOfHex(hex: string): string {

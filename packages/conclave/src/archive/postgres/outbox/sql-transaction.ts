@@ -1,13 +1,18 @@
 /** Runs a statement in the application's transaction, whichever library that belongs to, and reads the answer. */
-import type { SqlTransaction } from '@conclave/recipes'
+import { CoordinationError } from '@conclave/core'
+import { isThenable, type SqlTransaction } from '@conclave/recipes'
 import { badSecretOption } from '@conclave/runtime'
-import { answerMark } from './outbox-statements.ts'
 
+/** Begins the one value that a statement returns, so that it can be found in a result of any shape. */
+export const answerPrefix = 'conclave@'
 /** Results nest no deeper than `{ rows: [{ answer }] }`, and errors no deeper than an ORM's, its adapter's and the driver's. */
 const maxDepth = 3
-const answerPattern = new RegExp(`${answerMark}([\\w-]+)`)
+const answerPattern = new RegExp(`^${answerPrefix}([\\w-]+)$`)
 
-export type RunSql = (sql: string) => unknown
+/** Hands a statement to the driver before it returns, and resolves with the answer. Rejects with `BAD_OPTION` if there is none. */
+export type Ask = (sql: string) => Promise<string>
+
+type RunSql = (sql: string) => unknown
 
 /** What the libraries have. Each is recognized by a method that those after it lack. */
 interface Libraries {
@@ -21,7 +26,7 @@ interface Libraries {
   unsafe?: RunSql
   /** pg, TypeORM and Prisma 8 */
   query?: (query: unknown) => unknown
-  /** Drizzle, whose `query` is no function */
+  /** MikroORM, and Drizzle, whose `query` is no function */
   execute?: RunSql
 }
 
@@ -30,7 +35,23 @@ interface PrismaStatement {
 }
 
 /** Throws `BAD_OPTION` if `tx` cannot run SQL. Only the database can tell whether it is a transaction. */
-export function runnerOf(tx: SqlTransaction): RunSql {
+export function askerOf(tx: SqlTransaction): Ask {
+  const run = runnerOf(tx)
+  return async (sql) => {
+    const returned = run(sql)
+    // Several libraries begin a query in `then`, which `await` would call only later.
+    const result: unknown = await (isThenable(returned)
+      ? new Promise((resolve, reject) => void returned.then(resolve, reject))
+      : returned)
+    const answer = answerIn(result)
+    if (answer !== undefined) return answer
+    const message =
+      "option tx has returned no answer of the database, so nothing shows that the job would be stored: roll back, and pass a function that runs the statement and returns the driver's result with its rows, such as (sql) => client.query(sql)"
+    throw new CoordinationError('BAD_OPTION', message)
+  }
+}
+
+function runnerOf(tx: SqlTransaction): RunSql {
   const given = Object(tx) as Required<Libraries>
   const has = (method: keyof Libraries): boolean => typeof given[method] === 'function'
   if (typeof tx === 'function') {
@@ -45,24 +66,18 @@ export function runnerOf(tx: SqlTransaction): RunSql {
   if (has('query')) return (sql) => given.query(sql)
   if (has('execute')) return (sql) => given.execute(sql)
   const advice =
-    'expected a transaction of pg, Kysely, Drizzle, Prisma or TypeORM, or a function that runs SQL in one, such as (sql) => client.query(sql)'
+    'expected a transaction of pg, Kysely, Drizzle, Prisma, TypeORM, MikroORM, Knex or Postgres.js, or a function that runs SQL in one, such as (sql) => client.query(sql)'
   throw badSecretOption('tx', tx, advice)
 }
 
 /** Returns the answer of a statement from a result of any shape; `undefined` if the result lacks the rows. */
-export function answerIn(result: unknown, depth = 0): string | undefined {
-  if (typeof result === 'string')
-    return result.startsWith(answerMark) ? result.slice(answerMark.length) : undefined
+function answerIn(result: unknown, depth = 0): string | undefined {
+  if (typeof result === 'string') return answerPattern.exec(result)?.[1]
   if (typeof result !== 'object' || result === null || depth === maxDepth) return undefined
   if (ArrayBuffer.isView(result)) return undefined
   return Iterator.from(Object.values(result))
     .map((part) => answerIn(part, depth + 1))
     .find((answer) => answer !== undefined)
-}
-
-/** Returns the answer that a failed statement has put into its error, if it has. */
-export function answerInError(error: unknown): string | undefined {
-  return answerPattern.exec(textOf(error))?.[1]
 }
 
 /** Returns true if the error of a library has this SQLSTATE, as a code or in a message. */
