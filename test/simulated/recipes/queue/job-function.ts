@@ -37,13 +37,16 @@ function end(
   result: JobResult,
 ): JobResult | Promise<never> {
   if (process.isDead) return never()
-  const { run, model } = process.world
+  const { run, model, rules } = process.world
   const { job } = attempt
   run.note(`member ${process.member.id} ends job ${job.data.serial}: ${ending}`)
   model.onEnded(attempt, ending)
   switch (ending) {
-    case 'returned':
-      return result
+    case 'returned': {
+      const { id, keepMs } = model.jobs[job.data.serial]!.options
+      if (rules.maxBytes === undefined || id === undefined || keepMs === undefined) return result
+      return { ...result, padding: new Uint8Array(rules.maxBytes / 5) }
+    }
     case 'stopped':
       throw job.signal.reason
     case 'later':

@@ -15,6 +15,7 @@ export const recoveryMs = 5_000
 
 export interface JobResult {
   serial: number
+  readonly padding?: Uint8Array
 }
 
 export class QueueProcess implements Worker {
@@ -57,13 +58,14 @@ export class QueueProcess implements Worker {
 
   async start(): Promise<void> {
     const { clock, member } = this
-    const { maxRunning, rate, groups, concurrency, retry } = this.world.rules
+    const { maxBytes, maxRunning, rate, groups, concurrency, retry } = this.world.rules
     const onError = (_: unknown, work: string): void => void this.reports.push(work)
     const database = this.world.database.connect(member, clock, this.alive)
     const options = { clock, entropy: member.entropy, onError }
     this.#app = await join(() => this.#connect(), '/app', options, { peer: undefined, database })
     const factor = this.isWorker ? 1 : 10
     this.queue = this.#app.queue('jobs', {
+      maxBytes,
       maxRunning: maxRunning && maxRunning * factor,
       rate: rate && { ...rate, limit: rate.limit * factor },
       perGroup: groups?.limits && (this.isWorker ? groups.limits : { maxRunning: 100 }),

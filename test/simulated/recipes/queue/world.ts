@@ -53,6 +53,8 @@ export interface Rules {
   readonly killChance: number
   /** The rare habits of this run. */
   readonly habits: readonly Habit[]
+  /** If set, two results of the jobs with a kept id fill the history, so that the others are evicted. */
+  readonly maxBytes: number | undefined
 }
 
 export interface World {
@@ -80,6 +82,7 @@ export function drawRules(random: Random): Rules {
     lifetime: random.pick(['varied', 'varied', 'endless', 'short'] as const),
     killChance: random.pick([0, 0.4, 0.4]),
     habits: habits.filter(() => random.chance(0.5)),
+    maxBytes: random.chance(0.3) ? 400_000 : undefined,
   }
 }
 

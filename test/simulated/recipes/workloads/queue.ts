@@ -162,7 +162,11 @@ async function checkEnds(world: World, queue: QueueProcess['queue']): Promise<vo
     const isKept = options.keepMs !== undefined && fate === 'stored' && !failed.has(serial)
     if (!isKept || mayBeMissing(job) || mayBeRewound) continue
     const kept = await queue.get(options.id!)
-    run.require(kept?.result?.serial === serial, `job ${serial} is kept with its result`)
+    const isEvicted = kept === undefined && world.rules.maxBytes !== undefined
+    run.require(
+      isEvicted || kept?.result?.serial === serial,
+      `job ${serial} is kept with its result`,
+    )
     run.require(!(await queue.add(dataOf(job), options)).isNew, `job ${serial} keeps its id`)
   }
   const clearedCount = await queue.clear({ state: 'failed' })
