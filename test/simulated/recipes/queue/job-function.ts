@@ -45,7 +45,7 @@ function end(
     case 'returned': {
       const { id, keepMs } = model.jobs[job.data.serial]!.options
       if (rules.maxBytes === undefined || id === undefined || keepMs === undefined) return result
-      return { ...result, padding: new Uint8Array(rules.maxBytes / 5) }
+      return { ...result, padding: ' '.repeat(rules.maxBytes / 5) }
     }
     case 'stopped':
       throw job.signal.reason

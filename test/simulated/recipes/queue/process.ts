@@ -15,7 +15,7 @@ export const recoveryMs = 5_000
 
 export interface JobResult {
   serial: number
-  readonly padding?: Uint8Array
+  readonly padding?: string
 }
 
 export class QueueProcess implements Worker {
