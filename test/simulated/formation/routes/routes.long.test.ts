@@ -104,6 +104,26 @@ test('a script with a wrong secret explains no outage, and the status forgets it
   await world.during(tunnel.close())
 })
 
+test('F10: four of five replicas stop beside a slow database, and the fifth needs no recovery', async () => {
+  const routed = new RoutedService(newWorld(), { hasBell: true, sharesAddress: false })
+  const { world, deployment } = routed
+  world.timing = {}
+  routed.setFirewall('rejects', () => 'rejects')
+  await deployment.service.add()
+  await deployment.settle()
+  await deployment.service.addMany(4)
+  await deployment.settle()
+  const last = deployment.pods.find(({ replica }) => replica.peer.status().role === 'follower')!
+  const { ensembleId } = last.replica.peer.status()
+
+  // An election then takes longer than the 8 s of a departure.
+  routed.mailboxes.travelMs = () => world.random.integer(10, 170)
+  await deployment.retire(deployment.pods.filter((one) => one !== last))
+
+  await deployment.settle(5_000)
+  expect(last.replica.peer.status()).toMatchObject({ ensembleId })
+})
+
 test.each([1, 2, 3])('the random run %d of routes passes', async (seed) => {
   expect((await runSeed(seed, 'routes')).failure).toBeUndefined()
 })

@@ -5,10 +5,16 @@
  * marks it as left. Until then, an election may still need its vote. It also stops if no quorum is reachable, or at its
  * deadline.
  *
- * The last voters may get overtime, an extension of the deadline, because the data would be lost with them.
+ * A voter gets overtime, an extension of the deadline, while the data or the quorum would be lost with it.
  */
-import { memberWith, type Configuration, type Member } from '../../ensemble/configuration.ts'
+import {
+  memberWith,
+  votersOf,
+  type Configuration,
+  type Member,
+} from '../../ensemble/configuration.ts'
 import { quorumOf } from '../../ensemble/quorum.ts'
+import type { PeerId } from '../../ids.ts'
 import type { Announcement } from '../../step/announcement.ts'
 import { afterSuccessorMs, defaultCloseMs, maxReserveMs } from '../support/timing.ts'
 
@@ -30,6 +36,7 @@ export class Departure {
   #untilMs: number
   /** The first known configuration version that removes this member, or marks it as left. */
   #departureVersion = Infinity
+  #isAnyVoterStaying = false
 
   constructor(nowMs: number, withinMs = defaultCloseMs, overtimeMs = 0) {
     // With 10 s: the deadline is near after 6 s and reached after 8 s, which leaves 2 s to hand over the leadership.
@@ -46,6 +53,11 @@ export class Departure {
     return this.#departureVersion < Infinity
   }
 
+  /** As of the last call of `isOver`. */
+  get isAnyVoterStaying(): boolean {
+    return this.#isAnyVoterStaying
+  }
+
   /** Returns true once the deadline is so near that the leader should stop waiting for a replacement. */
   isNearDeadline(nowMs: number): boolean {
     return nowMs >= this.#nearDeadlineMs
@@ -55,7 +67,7 @@ export class Departure {
     return nowMs >= this.#regularUntilMs && this.#untilMs > this.#regularUntilMs
   }
 
-  /** Extends the deadline into overtime, to avoid losing the data. Returns false if no time is left. */
+  /** Extends the deadline into overtime, to avoid losing the data or the quorum. Returns false if no time is left. */
   extend(nowMs: number): boolean {
     const lastMs = this.#regularUntilMs + this.#overtimeMs
     this.#untilMs = Math.max(this.#untilMs, Math.min(nowMs + afterSuccessorMs, lastMs))
@@ -76,13 +88,13 @@ export class Departure {
     const member = memberWith(newest, own.directoryId)
     const isOut = member === undefined || member.hasLeft === true
     this.#departureVersion = isOut ? Math.min(this.#departureVersion, newest.version) : Infinity
-    const stays = (one: Announcement): boolean => {
-      const other = memberWith(newest, one.directoryId)
+    const stayingIds = announcements.flatMap(({ directoryId, isLeaving }) => {
+      const other = memberWith(newest, directoryId)
       // The last announcement of a crashed voter also says that it stays.
-      return !one.isLeaving && other?.role === 'voter' && isLinked(other)
-    }
-    // This member still votes, and no other voter stays: wait for a new replica to take over the data.
-    if (!isOut && member.role === 'voter' && !announcements.some(stays)) this.extend(nowMs)
+      return !isLeaving && other?.role === 'voter' && isLinked(other) ? other.id : []
+    })
+    this.#isAnyVoterStaying = stayingIds.length > 0
+    if (!isOut && member.role === 'voter' && !canContinue(stayingIds, newest)) this.extend(nowMs)
     const confirmedIds = announcements
       .filter((one) => one.isDurable && (one.configuration?.version ?? 0) >= this.#departureVersion)
       .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
@@ -97,6 +109,11 @@ export class Departure {
       nowMs >= this.#untilMs
     )
   }
+}
+
+/** Returns true if these voters need no other. One of a pair takes the casting vote. */
+function canContinue(ids: readonly PeerId[], { members }: Configuration): boolean {
+  return votersOf(members).length === 2 ? ids.length > 0 : quorumOf(members).includes(ids)
 }
 
 /** Returns the outcome of a member's departure, given the newest configuration that the member knows. */

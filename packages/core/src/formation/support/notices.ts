@@ -39,6 +39,14 @@ export function overtimeWarning(backupFailure: string | undefined): Warning {
   return { type: 'warn', code: 'CONCLAVE_WAITING', message }
 }
 
+/** The warning of a voter in overtime, while other voters stay. */
+export const slowHandoverWarning: Warning = {
+  type: 'warn',
+  code: 'CONCLAVE_WAITING',
+  message:
+    'close() waits until this replica has handed over its vote, because the voters that stay are no quorum without it. That is slow if the CPU, the network or the database is',
+}
+
 /** The error text for two running peers with the same directory id. */
 export function copyDetail(address: MemberAddress | undefined): string {
   return `${nameOf(address)} runs on a copy of this peer's directory: start this replica on an empty one, and put no directory into an image`

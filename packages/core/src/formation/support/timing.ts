@@ -102,7 +102,7 @@ export const defaultCloseMs = 10_000
  */
 export const maxReserveMs = defaultCloseMs / 5
 /**
- * Overtime extends the close timeout of the last voters, which hold the only data. With this default they close after
+ * Overtime extends the close timeout of voters that hold the only data, or that the quorum needs. With this default they close after
  * 25 s, within the 30 s that Kubernetes gives a pod.
  */
 export const defaultOvertimeMs = 25_000 - (defaultCloseMs - maxReserveMs)
