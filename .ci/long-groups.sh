@@ -15,6 +15,7 @@ readonly waiting_groups=(
 # The function gets the number of its part, and how many there are.
 declare -rA parts=(
   [short:all-tests]=3 [long:all-mutants]=4 [long:long-recipes]=4 [long:long-formation]=4 [long:long-acceptance]=3 [long:long-discovery]=4
+  [short:tunnel]=2 [long:tunnel]=3
 )
 
 # Tests
@@ -209,15 +210,21 @@ long_pair() {
   suite $((hour / 4)) CLOUD=postgres pair rollouts-kill-{old,new}{,-of-3}
 }
 
-# Two replicas and a client that reach only their database, directly and through PgBouncer.
+# Replicas and a client that talk through their database, directly and through PgBouncer.
 short_tunnel() {
   for_fleets
-  suite 900 tunnel --short $(pick 1 rollouts-{postgres,pgbouncer}) $(pick 2 {kills,failover,outage}-{postgres,pgbouncer})
+  if (($1 == 1)); then
+    suite 900 tunnel --short $(pick 1 rollouts-{postgres,pgbouncer}) $(pick 2 {kills,failover,outage}-{postgres,pgbouncer}) \
+      $(pick 1 {upgrade,downgrade}-{postgres,pgbouncer})
+  else
+    suite 900 tunnel --short scaling-down-pgbouncer $(pick 1 mixed-{postgres,pgbouncer}) $(pick 1 {flapping,one-way}-{postgres,pgbouncer}) \
+      $(pick 1 large-data-{postgres,pgbouncer}) $(pick 1 lossy-failover-{postgres,pgbouncer})
+  fi
 }
 
 long_tunnel() {
   for_fleets
-  suite $hour tunnel
+  suite $hour tunnel --part "$1/$2"
 }
 
 # A work queue under faults, and full in a small container.

@@ -19,6 +19,7 @@ export const commits = {
   '0.10.0': 'c7765fd1',
   '0.11.0': 'a7cec280',
   '0.12.0': 'a534dd28',
+  '0.13.0': '820ccabc',
 } as const
 export type Version = keyof typeof commits
 export const versions = Object.keys(commits) as Version[]

@@ -9,7 +9,7 @@ import type { Workload } from './replica/replica.ts'
 import type { Say } from './runner.ts'
 
 /** Each throws, or returns a summary. They run in this order, so the invoices are read after the full stop. */
-const verdicts: Record<Workload, (fleet: Fleet) => string | Promise<string>> = {
+const verdicts: Record<Exclude<Workload, 'ballast'>, (fleet: Fleet) => string | Promise<string>> = {
   map: (fleet) => linearizable(fleet, 'calls'),
   cache: (fleet) => linearizable(fleet, 'hits'),
   async owners(fleet) {

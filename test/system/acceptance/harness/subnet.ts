@@ -82,6 +82,14 @@ export class Subnet {
     return () => change('del')
   }
 
+  /** The same for the connections that the machine opens. It still answers those of the host, which come from a high port. */
+  blockDials(id: number, host: string): () => void {
+    const rule = ['to', host, 'ipproto', 'tcp', 'dport', '1-32767', 'blackhole']
+    const change = (verb: string): void => ip('-n', this.#nameOf(id), 'rule', verb, ...rule)
+    change('add')
+    return () => change('del')
+  }
+
   /** From now on, the machine reaches only others that are cut off. Its link stays up. */
   cutOff(id: number): void {
     ip('link', 'set', this.#nameOf(id), 'master', `${this.#bridge}-cut`)

@@ -1,47 +1,13 @@
 /** Rollouts, kills and troubles of the database, while all links pass through it. The harness judges the owners and the writes. */
-import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import type { Version } from '../../../support/releases.ts'
 import type { DatabaseEvent } from '../harness/database-faults.ts'
 import { faultsOfAll, faultsOfOne, plan, seeded, suffer } from '../harness/faults.ts'
-import { pairingMs, patienceMs, type Fleet } from '../harness/fleet.ts'
+import { patienceMs } from '../harness/fleet.ts'
 import { seconds } from '../harness/history.ts'
 import { audit, watchEnsemble, withoutFailure } from '../harness/judge.ts'
 import type { StepsOf } from '../harness/program.ts'
-
-export interface Extent {
-  readonly rolloutCount: number
-  readonly maxKillCount: number
-  readonly outageMs: number
-}
-
-/** Each process's pause between two locks, and between two invoices. */
-const pauseMs = 500
-
-/** Starts a pair and a client as on Heroku, which takes no option. Returns the client. */
-async function begin(fleet: Fleet): Promise<number> {
-  fleet.variables = { ...fleet.variables, DYNO: 'web.1' }
-  fleet.workloads = ['owners', 'invoices']
-  fleet.pauseMs = pauseMs
-  await fleet.start(2)
-  const client = fleet.startClient().id
-  await recovered(fleet, client)
-  return client
-}
-
-/** Waits until all three work, and the replicas are a pair. Throws unless their link passes through the database. */
-async function recovered(fleet: Fleet, client: number): Promise<void> {
-  await fleet.written([...fleet.ids, client])
-  await fleet.working()
-  for (const id of await fleet.settled(pairingMs)) {
-    const { peers } = (await fleet.statusOf(id))!
-    assert.deepEqual(new Set(peers.flatMap(({ route }) => route ?? [])), new Set(['database']))
-  }
-}
-
-function describeSince({ history }: Fleet, begunMs: number): string {
-  const pause = seconds(history.longestPauseMs(begunMs, 'result'))
-  return `writes pause for ${pause}, and ${history.of('failure', begunMs).length} calls fail`
-}
+import { begin, describeSince, recovered, type Extent } from './service.ts'
 
 export const rollouts: StepsOf<Extent> = async (fleet, say, { rolloutCount }) => {
   const client = await begin(fleet)
@@ -54,6 +20,23 @@ export const rollouts: StepsOf<Extent> = async (fleet, say, { rolloutCount }) =>
     say(await withoutFailure(fleet, `rollout ${count}`, roll))
   await recovered(fleet, client)
   await assertNoRecovery()
+}
+
+/** The first release with a tunnel has its mailboxes beside the objects, and creates them there if they are elsewhere. */
+export function releases(first: Version | 'current'): StepsOf<Extent> {
+  return async (fleet, say) => {
+    await fleet.use(first)
+    const client = await begin(fleet)
+    const assertNoRecovery = await watchEnsemble(fleet)
+    for (const version of [first === 'current' ? '0.13.0' : 'current', first] as const) {
+      const begunMs = nowMs()
+      await fleet.use(version)
+      await fleet.roll()
+      await recovered(fleet, client)
+      say(`rollout of ${version}: ${describeSince(fleet, begunMs)}`)
+    }
+    await assertNoRecovery()
+  }
 }
 
 export const kills: StepsOf<Extent> = async (fleet, say, { maxKillCount }) => {
@@ -109,6 +92,7 @@ export function through(eventOf: (extent: Extent) => DatabaseEvent): StepsOf<Ext
       `the database is down for ${seconds(backMs - begunMs)}, and the lock ends after ${seconds(heldMs - begunMs)}; ` +
         `writes resume ${seconds(resumedMs - backMs)} after its return`,
     )
+    say(describeSince(fleet, begunMs))
     history.assertOneOwner('long-lock')
     say(`nothing is lost: ${await audit(fleet)}`)
   }

@@ -6,6 +6,7 @@
 import { readFile } from 'node:fs/promises'
 import { join, type App } from 'conclave/recipes'
 import { answerRequests } from '../../../../support/processes/ipc.ts'
+import { ballast } from './ballast.ts'
 import { cache } from './cache.ts'
 import { keepCalling, reportCount, reportError } from './calls.ts'
 import { invoices } from './invoices.ts'
@@ -24,6 +25,7 @@ const workloads = {
   'durable-invoices': (app: App) => invoices(app, true),
   map,
   cache,
+  ballast,
   // A replica has exactly one of these, because each raises a counter of its own.
   owners,
   locks,
@@ -39,6 +41,7 @@ export type Requests = ReturnType<typeof probes> &
   RequestsOf<'invoices'> &
   RequestsOf<'map'> &
   RequestsOf<'cache'> &
+  RequestsOf<'ballast'> &
   RequestsOf<'owners'> &
   RequestsOf<'orders'>
 

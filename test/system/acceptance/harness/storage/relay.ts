@@ -1,6 +1,7 @@
 /** A TCP relay before the server. It lists the requests, and can withhold an answer, so that a kill hits a transfer for certain. */
 import { once } from 'node:events'
 import { connect, createServer, isIPv6, type AddressInfo, type Socket } from 'node:net'
+import { Transform } from 'node:stream'
 import { until } from '../../../../support/processes/waiting.ts'
 
 export class Relay {
@@ -8,6 +9,8 @@ export class Relay {
   readonly requests: string[] = []
   /** Where new connections lead. */
   serverPort: number
+  /** The time that it adds to each round trip of a new connection. */
+  latencyMs = 0
   readonly #listener = createServer({ noDelay: true }, (client) =>
     this.#onConnection(client),
   ).unref()
@@ -41,7 +44,9 @@ export class Relay {
     const server = connect(this.serverPort, '127.0.0.1').setNoDelay()
     // The connection of a machine that has lost its power stays open for many minutes.
     for (const socket of [client, server]) socket.unref()
-    client.pipe(server).pipe(client)
+    client.pipe(server)
+    const answers = this.latencyMs > 0 ? server.pipe(delayBy(this.latencyMs)) : server
+    answers.pipe(client)
     server.on('error', () => client.destroy())
     client.on('error', () => undefined).on('close', () => server.destroy())
     client.on('data', (chunk: Buffer) => {
@@ -49,7 +54,18 @@ export class Relay {
       this.requests.push(...(/^[A-Z]+ \S+(?= HTTP\/)/.exec(text) ?? []))
       if (this.#awaited?.test(text) !== true) return
       this.#awaited = null
-      server.unpipe(client)
+      answers.unpipe(client)
     })
   }
+}
+
+/** Passes each chunk on after this time, without holding up the next. */
+function delayBy(ms: number): Transform {
+  return new Transform({
+    transform(chunk: Buffer, _, onTaken) {
+      setTimeout(() => this.push(chunk), ms)
+      onTaken()
+    },
+    flush: (onFlushed) => void setTimeout(onFlushed, ms),
+  })
 }
