@@ -24,6 +24,8 @@ const signals = ['SIGTERM', 'SIGINT'] as const
 const duplicateMs = 500
 /** How long a signal that the process has raised gets to end it. */
 const raisedSignalMs = 100
+/** So many different uncaught errors of a close are reported. */
+const maxFailures = 10
 /** The error codes with which a shutdown rejects pending calls. */
 const shutdownCodes: readonly string[] = ['SESSION_CLOSED', 'ABORTED', 'PEER_CLOSED']
 /** Marks the listeners of all copies of this module. Two copies must not leave the signal to each other. */
@@ -44,7 +46,7 @@ type Phase =
   /** The application's listener decides when the process ends. */
   | { readonly type: 'retiring'; readonly signal: NodeJS.Signals }
   /** The apps close, and then the process ends. */
-  | { readonly type: 'ending'; hurriesFromMs: number; hasFailed: boolean }
+  | { readonly type: 'ending'; hurriesFromMs: number; readonly failures: Set<string> }
 
 const apps = new Set<StoppingApp>()
 let phase: Phase = { type: 'running' }
@@ -124,7 +126,7 @@ function onEmptyLoop(): void {
 }
 
 async function end(signal: NodeJS.Signals, isExit = false): Promise<void> {
-  const ending = { type: 'ending' as const, hurriesFromMs: Infinity, hasFailed: false }
+  const ending = { type: 'ending' as const, hurriesFromMs: Infinity, failures: new Set<string>() }
   // A duplicate is read only after this turn, which the listeners of `shutdownSignal` can make long.
   void nextTurn().then(() => (ending.hurriesFromMs = machineClock.nowMs() + duplicateMs))
   const exitsWithZero = isExit || [...apps].some((app) => app.exitsWithZero)
@@ -132,11 +134,12 @@ async function end(signal: NodeJS.Signals, isExit = false): Promise<void> {
   await closeAll(true)
   // Let Node print warnings and report unhandled rejections first.
   await nextTurn()
-  if (ending.hasFailed) process.exitCode = 1
+  const hasFailed = ending.failures.size > 0
+  if (hasFailed) process.exitCode = 1
   stopListening()
   // The copy of Conclave whose apps close last ends the process.
   if (process.listeners(signal).some((one) => listenerMark in one)) return
-  if (exitsWithZero || ending.hasFailed) exit(process.exitCode)
+  if (exitsWithZero || hasFailed) exit(process.exitCode)
   await raise(signal)
 }
 
@@ -173,7 +176,10 @@ function onUncaught(error: unknown): void {
   if (reason instanceof CoordinationError && shutdownCodes.includes(reason.code)) return
   if (process.listeners('uncaughtException').some((one) => !(listenerMark in one))) return
   if (phase.type === 'ending') {
-    phase.hasFailed = true
+    // If the log's reader has gone, each warning causes the same error again.
+    const { failures } = phase
+    if (failures.has(messageOf(error)) || failures.size === maxFailures) return
+    failures.add(messageOf(error))
     const message = `nothing has caught this error during the close: ${inspect(error)}`
     return warn('CONCLAVE_CLOSE_FAILED', message)
   }
