@@ -42,5 +42,14 @@ export function hostedDirOf(peer: SharedPeer | undefined): () => string | undefi
 export function ownedPeer(peer: Peer | SharedPeer, workMs: OwnedPeer['workMs']): OwnedPeer {
   const close: OwnedPeer['close'] = ({ signal, timeoutMs }) =>
     peer.close(new CloseBudget({ signal, ...planPeerClose(timeoutMs) }, machineClock))
-  return { workMs, close, announceStop: () => hostOf(peer)?.announceStop() }
+  const announceStop = (): void => hostOf(peer)?.announceStop()
+  return { workMs, close, announceStop, ephemerals: () => ephemeralsOn(peer) }
+}
+
+/** Returns none if another process runs the peer. */
+async function ephemeralsOn(peer: Peer | SharedPeer): Promise<string[]> {
+  const host = hostOf(peer)
+  if (host?.hostedPeer === undefined) return []
+  const sessions = await host.inspect({ about: 'sessions' })
+  return sessions.flatMap((one) => (one.host === peer.id ? one.ephemerals : []))
 }

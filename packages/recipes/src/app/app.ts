@@ -89,6 +89,7 @@ import {
   type Schedules,
   type SchedulesOptions,
 } from './schedules.ts'
+import { StopNotice } from './stopping-clients.ts'
 import { Closer } from './closer.ts'
 import type { HeldLocks } from './several-locks.ts'
 import type { CloseOptions, OwnedPeer } from './shutdown.ts'
@@ -206,7 +207,8 @@ export class App<Peer = any> implements AsyncDisposable {
     })
     // A stop signal can end the task before its first session.
     void member.ended.then(() => onRegistered())
-    this.#closer = new Closer(reconnecting, host.owned, () => member.stop())
+    const notice = host.peer === undefined ? new StopNotice(reconnecting, path) : undefined
+    this.#closer = new Closer(reconnecting, host.owned, () => member.stop(), notice)
   }
 
   /**

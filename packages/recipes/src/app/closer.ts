@@ -25,6 +25,7 @@ import {
   type DrainStep,
   type OwnedPeer,
 } from './shutdown.ts'
+import type { StopNotice } from './stopping-clients.ts'
 
 /** What a stop signal means for the app's shutdown. */
 export interface StopSignal {
@@ -50,6 +51,8 @@ export class Closer {
   readonly #app: ReconnectingSession
   readonly #owned: OwnedPeer | undefined
   readonly #leaveGroup: () => Promise<void>
+  /** Set for a client. */
+  readonly #notice: StopNotice | undefined
   #stopSignal: StopSignal | undefined
   /** The limits of a framework's adapter, once that framework shuts down. */
   #hostLimits: CloseOptions | undefined
@@ -66,7 +69,9 @@ export class Closer {
     app: ReconnectingSession,
     owned: OwnedPeer | undefined,
     leaveGroup: () => Promise<void>,
+    notice: StopNotice | undefined,
   ) {
+    this.#notice = notice
     this.#app = app
     this.#leaveGroup = leaveGroup
     this.#owned = owned
@@ -101,6 +106,7 @@ export class Closer {
   /** Starts the grace period, aborts `shutdownSignal`, and closes nothing. Listeners run at once, and may call `close()`. */
   begin(): void {
     this.#app.grace.begin()
+    this.#notice?.post()
     this.#limitVoting(this.#owned)
     this.#app.interruptions.announce()
   }
@@ -108,6 +114,8 @@ export class Closer {
   /** Notes a stop signal, and leaves the group. Resolves when others can know that, or after a second. */
   async onStopSignal(stopSignal: StopSignal): Promise<void> {
     this.#stopSignal = stopSignal
+    // First, because a replica waits only for a member or a notice.
+    this.#notice?.post()
     await resolves(this.#app, this.#leaveGroup(), { timeoutMs: briefStepMs })
   }
 
@@ -127,6 +135,8 @@ export class Closer {
   /** Stops the runs, leaders and partitions for good, and waits some seconds for their callbacks. The app stays open. */
   async retire(): Promise<void> {
     await resolves(this.#app, this.#app.retire(), { timeoutMs: retireMs })
+    if (this.#notice !== undefined)
+      await resolves(this.#app, this.#notice.withdraw(), { timeoutMs: briefStepMs })
   }
 
   /** Begins the shutdown because a framework does. Its limits become the defaults of `close()`. */

@@ -7,6 +7,7 @@ import { codeOf } from '../support/error-codes.ts'
 import { noQuorum } from '../support/calls/wait-timeout.ts'
 import { localMsOf } from '../support/clock.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
+import { serveStoppingClients } from './stopping-clients.ts'
 
 /** Options of `close`. */
 export interface CloseOptions extends Call {
@@ -26,6 +27,8 @@ export interface OwnedPeer extends NonNullable<ShutdownFacts['peer']> {
   close(call: Call & { readonly timeoutMs: number }): Promise<void>
   /** Hands over its vote already, and keeps its sessions. */
   readonly announceStop?: () => void
+  /** Returns the ephemeral znodes of the sessions that would lose their replica with this process. */
+  readonly ephemerals?: () => Promise<readonly string[]>
 }
 
 /** The first step of a shutdown on a signal, in which the application finishes its requests. */
@@ -63,10 +66,12 @@ export async function shutDown(
     await resolves(app, drain.over, until(planShutdown(options, facts).drain))
 
   // 2. Grace period: calls and runs may finish.
+  let period: { readonly startMs: number; readonly untilMs: number } | undefined
   if (graceMs > 0 && !app.isClosing) {
     // A framework begins the period before it closes the app.
-    const untilMs = Math.min(planShutdown(options, facts).grace, app.grace.begin() + graceMs)
-    const over = app.grace.give(untilMs, () => cannotFinish(app))
+    const startMs = app.grace.begin()
+    period = { startMs, untilMs: Math.min(planShutdown(options, facts).grace, startMs + graceMs) }
+    const over = app.grace.give(period.untilMs, () => cannotFinish(app))
     await (signal === undefined ? over : orAborted(over, signal)).catch(() => undefined)
   }
 
@@ -79,13 +84,19 @@ export async function shutDown(
   await ended.catch(() => undefined)
   const hasRunningCallbacks = app.callbacks.length > 0
 
-  // 4. Close the peer, which hands its vote over to another peer. Do so even if a callback still runs: a replica that
+  // 4. Clients that are stopping too get the rest of the grace period.
+  if (period !== undefined && peer.ephemerals !== undefined && !hasRunningCallbacks) {
+    const serving = serveStoppingClients(app, peer.ephemerals, period, signal)
+    await resolves(app, serving, until(period.untilMs))
+  }
+
+  // 5. Close the peer, which hands its vote over to another peer. Do so even if a callback still runs: a replica that
   // is killed while it is a voter can cost the quorum.
   facts = { ...facts, leaveMs: localMsOf(clock), sessionTimeoutMs: app.currentSession?.timeoutMs }
   const last = planShutdown(options, facts)
   await peer.close(until(last.peer))
 
-  // 5. Let a running callback finish while the session's lease still protects its locks.
+  // 6. Let a running callback finish while the session's lease still protects its locks.
   if (!hasRunningCallbacks || !(await resolves(app, app.callbacksEnded(), until(last.lease))))
     return ended
   if (await resolves(app, closed, until(Math.min(localMsOf(clock) + briefStepMs, last.peer))))
