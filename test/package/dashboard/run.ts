@@ -5,6 +5,7 @@
  */
 import { parseArgs } from 'node:util'
 import { startBrowser } from './browser.ts'
+import { checkOldPages } from './old-pages.ts'
 import * as operating from './operating.ts'
 import * as setups from './setups.ts'
 import { Visit } from './site.ts'
@@ -23,6 +24,7 @@ const checks = new Map<string, readonly [(visit: Visit) => Promise<void>, string
   ['states', [operating.showStates, 'each state of a queue has its badge']],
   ['ages', [operating.growAges, 'without a write, ages grow and "no worker" appears']],
   ['outage', [setups.inOutage, 'an outage shows the last counts, and denies no schedule']],
+  ['old', [checkOldPages, 'a page whose replica hangs turns grey, and shows its age']],
   ['lock', [operating.followLock, "a lock's page has its waiters"]],
   ['pause', [operating.pauseOnce, 'a double click on Pause pauses']],
   ['bucket', [setups.onBucket, 'a queue is operated on a bucket']],

@@ -92,7 +92,7 @@ describe('the dashboard', () => {
     await create('jobs/z', { state: 'done', run, plannedMs: futureMs, nextMs: futureMs })
     const { text } = overviewPage({
       status: group.peer(1).status(),
-      overview: { ...(await overview(session)), queues: [] },
+      overview: { readMs: 0, ...(await overview(session)), queues: [] },
       readMs: undefined,
       problem: undefined,
       events: [],
@@ -343,7 +343,7 @@ test('the top names the failing jobs, and their pages have the causes', async ()
   const page = async (): Promise<string> =>
     overviewPage({
       status: group.peer(1).status(),
-      overview: { ...(await overview(session)), queues: [] },
+      overview: { readMs: 0, ...(await overview(session)), queues: [] },
       readMs: undefined,
       problem: undefined,
       events: [],

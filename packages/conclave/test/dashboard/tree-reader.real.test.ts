@@ -24,13 +24,13 @@ class OwnClock implements Clock {
 async function slowPeer(clock: OwnClock, takesMs: number) {
   const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
   const session = await peer.session()
-  const counts = { scans: 0 }
+  const counts = { scans: 0, takesMs }
   const slow = Object.create(session, {
     scan: {
       value: (...args: Parameters<Session['scan']>) => {
         if (args[1]?.depth === 'subtree') {
           counts.scans += 1
-          clock.ms += takesMs
+          clock.ms += counts.takesMs
         }
         return session.scan(...args)
       },
@@ -72,9 +72,29 @@ test('the last overview of a large tree is there at once, and a new one is read 
 
   await session.create('/a', '')
   clock.ms += 60_000
-  expect(reader.lastIfSlow(100)).toMatchObject({ overview: { znodeCount }, wallMs: 1_000 })
+  expect(reader.lastIfSlow(100)).toMatchObject({ znodeCount, readMs: 0 })
   expect(counts.scans).toBe(1)
   clock.runLater()
   expect((await reader.overview()).znodeCount).toBe(znodeCount + 1)
+  expect(counts.scans).toBe(2)
+})
+
+test('one slow reading, as during an election, is not kept for long', async () => {
+  const clock = new OwnClock()
+  const { reader, counts } = await slowPeer(clock, 10)
+  for (const takesMs of [10, 27_000, 10]) {
+    counts.takesMs = takesMs
+    await reader.overview()
+    clock.ms += 1_001
+  }
+  expect(counts.scans).toBe(3)
+})
+
+test('no reading is kept for more than 30 s', async () => {
+  const clock = new OwnClock()
+  const { reader, counts } = await slowPeer(clock, 27_000)
+  await reader.overview()
+  clock.ms += 30_000
+  await reader.overview()
   expect(counts.scans).toBe(2)
 })

@@ -20,6 +20,7 @@ import type { SharedPeer } from '../../peer/api/shared-peer.ts'
 import { isShared } from '../../peer/host.ts'
 import { authOption, type ConnectOptions } from '../../session/remote/connect-options.ts'
 import { gateOption } from './access.ts'
+import { ageNotice, oldMs } from './ages.ts'
 import { change, changeProblem } from './changes.ts'
 import {
   fromFetchRequest,
@@ -35,7 +36,7 @@ import { jobPage, type JobQuery } from './job-page.ts'
 import { lockPage } from './lock-page.ts'
 import { mapPage } from './map-page.ts'
 import { html, type Markup } from './markup.ts'
-import { ageNotice, eventSection, overviewPage, type OverviewFacts } from './overview-page.ts'
+import { eventSection, listsAgeNotice, overviewPage, type OverviewFacts } from './overview-page.ts'
 import { schedulePage, schedulesPage } from './schedules-page.ts'
 import { lastCountsPage } from './queue-page.ts'
 import { QueuePages } from './queue-pages.ts'
@@ -141,9 +142,10 @@ function plain(status: number, body: string): Answer {
   return { status, type: 'text/plain', body }
 }
 
-/** Returns the time whose state a reading shows. The tree stands still in an outage, although a lock may be lost and a job may end. */
+/** Returns the time whose state a reading shows. The tree stands still in an outage and without a leader, although a lock may be lost and a job may end. */
 function stateMsOf(readMs: number, status: Status): number {
-  return Math.min(readMs, currentOutageOf(status)?.sinceMs ?? Infinity)
+  const cutOffMs = status.ready ? undefined : status.pausedSinceMs
+  return Math.min(readMs, currentOutageOf(status)?.sinceMs ?? Infinity, cutOffMs ?? Infinity)
 }
 
 class Pages {
@@ -258,7 +260,11 @@ class Pages {
     if (path === null && queue !== null) return this.#queue(queue, query).catch(problemNotice)
     if (path === null && lock !== null) return this.#lock(status, lock, query)
     const reading = path === null ? this.#jobs(query) : this.#znode(path, query)
-    if (!waitsForStorage(status)) return reading
+    const nowMs = this.#clock.wallMs()
+    const stateMs = stateMsOf(nowMs, status)
+    if (!waitsForStorage(status))
+      return html`${nowMs - stateMs >= oldMs && ageNotice('The values below', stateMs, nowMs)}
+      ${await reading}`
     const unread = html`<p class="empty">This page cannot be read ${untilStorageIsBack}.</p>`
     return (await Promise.race([reading, this.#after(outageWaitMs)])) ?? unread
   }
@@ -293,7 +299,7 @@ class Pages {
       : this.#lists(status, '', true))
     if (overview === undefined) return problemNotice(`the locks cannot be read: ${problem ?? ''}`)
     const [lock, nowMs] = [overview.locks.find((one) => one.path === path), this.#clock.wallMs()]
-    return html`${ageNotice({ status, readMs, nowMs })} ${lockPage(path, lock, query, nowMs)}`
+    return html`${listsAgeNotice({ status, readMs, nowMs })} ${lockPage(path, lock, query, nowMs)}`
   }
 
   #jobQuery(path: string, query: URLSearchParams): JobQuery {
@@ -301,9 +307,12 @@ class Pages {
   }
 
   async #schedules(path: string, query: URLSearchParams): Promise<Markup> {
-    const found = (await this.#tree.overview()).schedules.find((one) => one.path === path)
+    const { schedules, readMs } = await this.#tree.overview()
+    const found = schedules.find((one) => one.path === path)
     if (found === undefined) throw new Error(`there are no stored schedules at ${path}`)
-    return schedulesPage(await this.#tree.session(), found, query, this.#clock.wallMs())
+    const nowMs = this.#clock.wallMs()
+    const page = await schedulesPage(await this.#tree.session(), found, query, nowMs)
+    return html`${nowMs - readMs >= oldMs && ageNotice('The counts below', readMs, nowMs)} ${page}`
   }
 
   /** Renders the overview. Unless `waits` is set, does not wait for a slow tree: the page's script polls for that. */
@@ -335,20 +344,22 @@ class Pages {
     let keys: Markup[] | undefined
     try {
       this.#assertReadable(status)
-      overview = last?.overview ?? (await this.#newOverview(waits))
+      overview = last ?? (await this.#newOverview(waits))
       if (overview !== undefined && filter !== '')
         keys = await findKeys(await this.#tree.session(), overview, filter, this.#clock.wallMs())
     } catch (error) {
       problem = messageOf(error)
     }
-    return { overview, readMs: last?.wallMs, problem, keys }
+    const stateMs = overview && stateMsOf(overview.readMs, status)
+    const isOld = last !== undefined || this.#clock.wallMs() - (stateMs ?? Infinity) >= oldMs
+    return { overview, readMs: isOld ? stateMs : undefined, problem, keys }
   }
 
   async #lastLists(status: Status): Promise<Lists> {
     await Promise.race([this.#tree.refreshInOutage(), this.#after(outageWaitMs)])
     const { last } = this.#tree
     const problem = last === undefined ? 'reads wait for the shared storage too' : undefined
-    return { overview: last?.overview, readMs: last && stateMsOf(last.wallMs, status), problem }
+    return { overview: last, readMs: last && stateMsOf(last.readMs, status), problem }
   }
 
   #newOverview(waits: boolean): Promise<CountedOverview | undefined> {

@@ -96,7 +96,7 @@ export function wholePage(main: Markup): string {
         <div class="toasts">
           <p id="said" role="status" hidden></p>
           <p id="failed" role="alert" hidden></p>
-          <p id="lost" role="status" hidden></p>
+          <p id="lost" role="timer" hidden></p>
         </div>
         <dialog aria-labelledby="question">
           <p id="question"></p>

@@ -31,6 +31,8 @@ export interface ListQuery {
 export interface JobList extends JobPage {
   /** `undefined` on the first page. */
   readonly after: string | undefined
+  /** When the reading began, in ms since 1970. */
+  readonly readMs?: number
 }
 
 export const noJobs: JobList = { jobs: [], after: undefined, next: undefined }
@@ -61,8 +63,9 @@ export class JobLists {
 
   async #read(path: string, { id, before, ...query }: ListQuery): Promise<JobList> {
     const session = await this.#session()
+    const readMs = this.#clock.wallMs()
     if (id !== undefined)
-      return { ...noJobs, jobs: await jobsMeantBy(session, path, id, this.#clock.wallMs()) }
+      return { ...noJobs, jobs: await jobsMeantBy(session, path, id, readMs), readMs }
     const queue = await openQueue(session, path, { timeoutMs })
     const options = { ...query, limit: pageSize, timeoutMs }
     const reverse = query.order === 'newest' ? 'oldest' : 'newest'
@@ -70,7 +73,7 @@ export class JobLists {
       before === undefined
         ? query.after
         : (await queue.list({ ...options, order: reverse, after: before })).next
-    return { ...(await queue.list({ ...options, after })), after }
+    return { ...(await queue.list({ ...options, after })), after, readMs }
   }
 }
 

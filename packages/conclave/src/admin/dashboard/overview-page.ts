@@ -11,6 +11,7 @@ import {
 import type { OtherEnsemble, Status } from '../../peer/api/peer.ts'
 import { voterFindingsOf } from '../../peer/monitoring/voter-findings.ts'
 import { explainedReason } from '../../peer/monitoring/explained-reason.ts'
+import { ageNotice, oldMs } from './ages.ts'
 import { searchedIn } from './search-text.ts'
 import { jobHref, queueHref, schedulesHref } from './links.ts'
 import { jobRows, lockRows } from './overview-rows.ts'
@@ -24,14 +25,14 @@ import type { RecentEvent } from './recent-events.ts'
 import { waitsForStorage } from '../../peer/monitoring/storage-wait.ts'
 import { storeRows } from './store-rows.ts'
 import { laterOf, restartShownMs } from '../../peer/monitoring/other-peers.ts'
-import { capitalized, counted, duration, listed, peers } from './words.ts'
+import { capitalized, counted, listed, peers } from './words.ts'
 
 /** What the page shows. */
 export interface OverviewFacts {
   readonly status: Status
   /** `undefined` while the tree is still being read, or if the read has failed. `problem` then has the error. */
   readonly overview: CountedOverview | undefined
-  /** Set if `overview` is a cached result, because a new one is slow or waits for the shared storage: when it was read, in ms since 1970. */
+  /** The time whose state `overview` shows, in ms since 1970. It is set if that is old, or if a new reading is slow or waits for the shared storage. */
   readonly readMs: number | undefined
   readonly problem: string | undefined
   /** The ids of jobs, and the keys of stored schedules and maps, that match the filter; `undefined` if they could not be searched. */
@@ -70,7 +71,7 @@ export function overviewPage(facts: OverviewFacts): Markup {
     ${overview && queuesNotice(overview)} ${restartNotice(facts)}
     ${peerCards(facts.status, processesOf(facts))} ${filter === '' && changeSection(facts.status)}
     ${problem !== undefined && html`<p class="notice bad">The tree cannot be read: ${problem}</p>`}
-    ${overview && ageNotice(facts)} ${overview && treeSections(overview, facts)}
+    ${overview && listsAgeNotice(facts)} ${overview && treeSections(overview, facts)}
     ${
       overview === undefined &&
       problem === undefined &&
@@ -138,17 +139,14 @@ function attentionNotice(noun: string, links: readonly Markup[]): Content {
   </p>`
 }
 
-/** Says how old the lists are, while they cannot be read again. */
-export function ageNotice({
+/** Says how old the lists are, if they are old, or cannot be read again. */
+export function listsAgeNotice({
   status,
   readMs,
   nowMs,
 }: Pick<OverviewFacts, 'status' | 'readMs' | 'nowMs'>): Content {
-  if (readMs === undefined || !waitsForStorage(status)) return undefined
-  return html`<p class="notice warning" id="age">
-    The lists below are ${duration(nowMs - readMs)} old. They show the state at
-    ${moment(readMs, 'seconds')}.
-  </p>`
+  const isShown = readMs !== undefined && (nowMs - readMs >= oldMs || waitsForStorage(status))
+  return isShown && ageNotice('The lists below', readMs, nowMs)
 }
 
 /** Says what may have been lost at the last restart of the ensemble, if that is recent. */
@@ -222,7 +220,7 @@ function treeSections(
     ${list(lists.locks, byUrgency(locks), (shown) => lockRows(shown, nowMs))}
     ${list(lists.jobs, troubledFirst(jobs, nowMs), (shown) => jobRows(shown, nowMs))}
     ${schedules.length > 0 && list(lists.schedules, schedules, (shown) => schedulesRows(shown, nowMs))}
-    ${queues.length > 0 && list(lists.queues, queues, queueRows)}
+    ${queues.length > 0 && list(lists.queues, queues, (shown) => queueRows(shown, facts.nowMs))}
     ${partitions.length > 0 && list(lists.partitions, unservedFirst(partitions), (shown) => shown.map(partitionRow))}
     ${stores.length > 0 && list(lists.stores, stores, storeRows)}
     ${list(lists.members, members, (shown) => groupTables(shown, hosts))}

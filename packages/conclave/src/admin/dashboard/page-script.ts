@@ -9,6 +9,7 @@
  */
 export const pageScript = String.raw`'use strict'
 const pollMs = 2000
+const oldMs = 6000
 const doubleClickMs = 600
 const saidMs = 10000
 const said = document.getElementById('said')
@@ -16,7 +17,9 @@ const dialog = document.querySelector('dialog')
 const lost = document.getElementById('lost')
 const failed = document.getElementById('failed')
 let main = document.querySelector('main')
-let lostAt
+// When the page was last refreshed, and why the attempts since then have failed.
+let freshMs = Date.now()
+let failure
 let pollCount = 0
 
 const two = (number) => String(number).padStart(2, '0')
@@ -72,6 +75,7 @@ for (const type of ['pointerover', 'pointermove', 'pointerleave']) document.docu
 // During a refresh: the list that stays as it is, and the elements that must survive, each with its twin in the new page.
 let held = null
 let anchors = []
+let heldMs
 
 // Patches the old element to match the new one.
 const update = (old, next) => {
@@ -114,7 +118,22 @@ const keepingFolds = (change) => {
   for (const fold of folds()) fold.open = unfolded.has(fold.dataset.fold)
 }
 
-const showTitle = () => (document.title = main.dataset.title + ' · Conclave')
+const showTitle = () => (document.title = (lost.hidden ? main.dataset.title : 'Not up to date') + ' · Conclave')
+
+const ageOf = (sinceMs) => {
+  const seconds = Math.round((Date.now() - sinceMs) / 1000)
+  return seconds < 120 ? seconds + ' s' : seconds < 7200 ? Math.round(seconds / 60) + ' min' : Math.round(seconds / 3600) + ' h'
+}
+
+// A replica that has died or hangs cannot say so itself, so its last page must lose its colours here.
+const showAge = () => {
+  const since = new Date(freshMs)
+  const cause = failure ?? 'no answer yet'
+  lost.hidden = failure === undefined && (document.hidden || Date.now() - freshMs < oldMs)
+  lost.textContent = 'Not up to date since ' + since.toLocaleTimeString() + zoneOf(since) + ', ' + ageOf(freshMs) + ' ago: ' + cause + '. Trying again.'
+  document.body.classList.toggle('old', !lost.hidden)
+  showTitle()
+}
 
 // The errors of changes during an outage no longer apply after it.
 const clearErrors = () => {
@@ -125,6 +144,7 @@ const clearErrors = () => {
 const refresh = (next) => {
   const twinOf = (kept) => [...next.querySelectorAll('[data-own]')].find((one) => one.dataset.own === kept.dataset.own)
   const list = pointed?.isConnected ? pointed : main.querySelector('.steady:has(:focus-visible)')
+  if (held !== list) heldMs = freshMs
   held = list && twinOf(list) ? list : null
   const form = document.activeElement?.closest('[data-own]')
   const kept = [...main.querySelectorAll('[data-own]')].filter((one) => one === held || one === form)
@@ -132,7 +152,7 @@ const refresh = (next) => {
   const top = held?.getBoundingClientRect().top
   keepingFolds(() => update(main, next))
   if (held === null) return
-  held.dataset.held = 'This list stands still while you are in it'
+  held.dataset.held = 'This list stands still while you are in it' + (Date.now() - heldMs < oldMs ? '' : ', and is ' + ageOf(heldMs) + ' old')
   // What is above the list may have grown or shrunk. The next refresh removes this style.
   main.style.transform = 'translateY(' + (top - held.getBoundingClientRect().top) + 'px)'
 }
@@ -158,14 +178,12 @@ const poll = async () => {
     if (main.hasAttribute('data-outage') && !next.hasAttribute('data-outage')) clearErrors()
     refresh(next)
     keepAddress()
-    showTitle()
-    lostAt = undefined
-    lost.hidden = true
+    freshMs = Date.now()
+    failure = undefined
   } catch (error) {
-    lostAt ??= new Date().toLocaleTimeString() + zoneOf(new Date())
-    lost.textContent = 'Not up to date since ' + lostAt + ': ' + error.message + '. Trying again.'
-    lost.hidden = false
+    if (serial === pollCount) failure = error.message
   }
+  showAge()
 }
 
 const repeat = () =>
@@ -248,6 +266,7 @@ document.addEventListener('submit', async (event) => {
 showTimes(document)
 keepAddress()
 showTitle()
+setInterval(showAge, 1000)
 // Paint before the first poll, which competes for the CPU if the peer runs on this machine.
 if (main.querySelector('[data-soon]') === null) repeat()
 else requestAnimationFrame(() => setTimeout(() => poll().then(repeat)))

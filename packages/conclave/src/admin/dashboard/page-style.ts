@@ -43,6 +43,7 @@ small.bad, small.warning, dt.bad { color: var(--tone); }
 .notice { margin: 0 0 1.25rem; padding: .6rem .9rem; border-radius: 8px; background: var(--soft); color: var(--tone); overflow-wrap: anywhere; }
 .toasts { position: fixed; inset: auto 1rem 1rem; z-index: 1; display: grid; gap: .5rem; justify-items: center; pointer-events: none; }
 .toasts p { max-width: 44rem; padding: .6rem 1.1rem; border-radius: 8px; background: var(--bad); color: var(--card); box-shadow: 0 4px 16px #0004; }
+.old main { filter: grayscale(1); opacity: .6; }
 #said { background: var(--text); }
 #said a { color: inherit; font-weight: 600; text-decoration: underline; }
 #said a, #failed { pointer-events: auto; cursor: pointer; }

@@ -3,10 +3,11 @@
  * data, results and progress can be credentials, so the page shows none, and replaces the pages of the queue's znodes.
  */
 import { actionButton } from './action-button.ts'
+import { ageIfOld, ageNotice } from './ages.ts'
 import type { JobList, ListQuery } from './job-lists.ts'
 import type { JobQuery } from './job-page.ts'
 import { jobListHref, queueHref } from './links.ts'
-import { exact, hidden, html, moment, named, type Content, type Markup } from './markup.ts'
+import { exact, hidden, html, named, type Content, type Markup } from './markup.ts'
 import { paged } from './paging.ts'
 import { activityCard } from './queue-activity.ts'
 import { capacity, conditionBadges } from './queue-rows.ts'
@@ -17,8 +18,6 @@ import { capitalized, counted, duration, errorText, number } from './words.ts'
 /** Without a choice, the page lists the first state that has jobs. */
 const states = ['failed', 'waiting', 'running', 'delayed', 'done'] as const
 const errorsPerPage = 5
-/** From this age on, the page says how old its counts are. */
-const staleMs = 5_000
 
 /** Returns what the address asks for. */
 export function listQueryOf(query: URLSearchParams, queue: SurveyedQueue): ListQuery {
@@ -60,10 +59,7 @@ export function lastCountsPage(
   return html`
     <section>${heading(queue, queue.readMs, undefined)}</section>
     <section>
-      <p class="notice warning" id="age">
-        These counts are ${duration(nowMs - readMs)} old. They show the state at
-        ${moment(readMs, 'seconds')}.
-      </p>
+      ${ageNotice('These counts', readMs, nowMs)}
       <p class="tabs">${counts}</p>
       ${unlisted}
     </section>
@@ -72,6 +68,7 @@ export function lastCountsPage(
 
 function heading(queue: SurveyedQueue, nowMs: number, button: Content): Markup {
   const { name, group, oldestWaitingMs, waitingGroups, largestGroup, readMs } = queue
+  const age = ageIfOld('counted', readMs, nowMs)
   return html`<div class="heading">
       <h2 class="title">${named(name)} <span class="count">${group}</span></h2>
       ${button}
@@ -80,7 +77,7 @@ function heading(queue: SurveyedQueue, nowMs: number, button: Content): Markup {
       <span class="badges">${conditionBadges(queue)}</span> <span>${capacity(queue)}</span>
       ${oldestWaitingMs !== undefined && html`<span>the oldest job has waited for ${duration(oldestWaitingMs)}</span>`}
       ${waitingGroups > 0 && html`<span>groups that wait: ${number(waitingGroups)}, the largest with ${number(largestGroup)}</span>`}
-      ${nowMs - readMs >= staleMs && html`<span>counted ${duration(nowMs - readMs)} ago</span>`}
+      ${age && html`<span>${age}</span>`}
     </p>`
 }
 
@@ -115,7 +112,7 @@ function jobSection(
   queue: SurveyedQueue,
   asked: ListQuery,
   list: JobList | undefined,
-  { query, isWritable }: JobQuery,
+  { query, isWritable, nowMs }: JobQuery,
 ): Markup {
   const { path } = queue
   const { state, error, id } = asked
@@ -138,6 +135,7 @@ function jobSection(
     id === undefined
       ? `There are none${page > 1 ? ' on this page' : ''}.`
       : `No job has the id “${named(id)}”. An id is found only as a whole, and a job that is done only while it is kept.`
+  const age = list?.readMs !== undefined && ageIfOld('Listed', list.readMs, nowMs)
   const rows = list && [
     list.jobs.length > 0
       ? jobTable(list.jobs, path, { isWritable, showsState: state === undefined })
@@ -149,7 +147,7 @@ function jobSection(
       <nav class="tabs" aria-label="Jobs by state">${tabs}</nav>
       ${finder(path, id)}
     </div>
-    ${listHeading(queue, asked)}
+    ${listHeading(queue, asked)} ${age && html`<small class="warning">${age}</small>`}
     ${rows ? steady('jobs', rows) : html`<p class="empty" data-soon>Reading the jobs…</p>`}
   </section>`
 }

@@ -1,5 +1,6 @@
 /** Renders the dashboard's table of queues, and the state of one. */
 import { queueConditions, type QueueCondition, type QueueState } from '@conclave/recipes'
+import { ageIfOld } from './ages.ts'
 import { queueHref } from './links.ts'
 import { cell, html, named, type Content, type Markup } from './markup.ts'
 import { paceOf } from './queue-activity.ts'
@@ -35,7 +36,7 @@ export function capacity({ workers, bytes, maxBytes }: QueueState): string {
 }
 
 /** Returns the table. */
-export function queueRows(queues: readonly SurveyedQueue[]): Markup {
+export function queueRows(queues: readonly SurveyedQueue[], nowMs: number): Markup {
   return html`<table>
     <thead>
       <tr>
@@ -47,20 +48,22 @@ export function queueRows(queues: readonly SurveyedQueue[]): Markup {
       </tr>
     </thead>
     <tbody>
-      ${queues.map(queueRow)}
+      ${queues.map((queue) => queueRow(queue, nowMs))}
     </tbody>
   </table>`
 }
 
-function queueRow(queue: SurveyedQueue): Markup {
+function queueRow(queue: SurveyedQueue, nowMs: number): Markup {
   const { path, name, group, waiting, delayed, running, failed, oldestWaitingMs } = queue
   const age =
     oldestWaitingMs !== undefined &&
     html` <small>the oldest for ${duration(oldestWaitingMs)}</small>`
+  const counting = ageIfOld('counted', queue.readMs, nowMs)
   return html`<tr>
     <td>
       <a href="${queueHref(path)}">${named(name)}</a> ${conditionBadges(queue)}
       <small>${group} · ${capacity(queue)}</small>
+      ${counting && html`<small class="warning">${counting}</small>`}
     </td>
     ${cell('Waiting', [number(waiting), age, paceOf(queue)])} ${cell('Delayed', number(delayed))}
     ${cell('Running', number(running))} ${cell('Failed', number(failed))}

@@ -13,7 +13,7 @@ import { isShared } from '../../peer/host.ts'
 import type { ConnectOptions } from '../../session/remote/connect-options.ts'
 import { QueueSurveys, type SurveyedQueue } from './queue-surveys.ts'
 
-const freshMs = 1_000
+const keep = { fromMs: 1_000, upToMs: 30_000 }
 const timeoutMs = 5_000
 const refreshDelayMs = 500
 /** The number of groups whose members are followed. */
@@ -32,12 +32,8 @@ export interface CountedOverview extends Overview {
   readonly queues: readonly SurveyedQueue[]
   /** Why they could not be counted. That must not hide the locks and jobs. */
   readonly queueProblem?: string
-}
-
-/** An overview, and when it was read. */
-export interface LastOverview {
-  readonly overview: CountedOverview
-  readonly wallMs: number
+  /** When the reading began, in ms since 1970. */
+  readonly readMs: number
 }
 
 export class TreeReader {
@@ -46,13 +42,13 @@ export class TreeReader {
   readonly #clock: Clock
   #session: Promise<Session> | undefined
   #reading: Promise<CountedOverview> | undefined
-  #last: LastOverview | undefined
+  #last: CountedOverview | undefined
   #isReading = false
   /** True if the reading in flight has waited for the shared storage, so that its duration says nothing about the tree. */
   #isDelayed = false
-  /** When the last reading ended, and how long it took. */
+  /** When the last reading ended, and how long the last two took. */
   #readEndedMs = -Infinity
-  #tookMs = 0
+  #durationsMs: readonly number[] = []
   readonly #followed = new Set<string>()
   readonly #follow: FollowGroup
   readonly #proofs: Proofs
@@ -104,7 +100,7 @@ export class TreeReader {
 
   /**
    * Returns the overview of locks, jobs and other recipes, cached for a second. A large tree is cached for longer, so
-   * that reading takes at most a tenth of the time: a read of 500 ms is cached for 4.5 s.
+   * that reading takes at most a tenth of the time: a read of 500 ms is cached for 4.5 s. The limit is 30 s.
    */
   overview(): Promise<CountedOverview> {
     if (this.#reading !== undefined && (this.#isReading || this.#isFresh())) return this.#reading
@@ -114,10 +110,11 @@ export class TreeReader {
     const reading = this.#read().finally(() => {
       this.#isReading = false
       this.#readEndedMs = this.#clock.nowMs()
-      if (!this.#isDelayed) this.#tookMs = this.#readEndedMs - beganMs
+      if (!this.#isDelayed)
+        this.#durationsMs = [...this.#durationsMs.slice(-1), this.#readEndedMs - beganMs]
     })
     reading.then(
-      (overview) => (this.#last = { overview, wallMs: this.#clock.wallMs() }),
+      (overview) => (this.#last = overview),
       // The next request tries again.
       () => (this.#reading = undefined),
     )
@@ -129,14 +126,14 @@ export class TreeReader {
    * Returns the stale overview if the last read took at least `quickMs`, and schedules a refresh. Returns `undefined`
    * if reads are faster, or if the cache is fresh or empty.
    */
-  lastIfSlow(quickMs: number): LastOverview | undefined {
+  lastIfSlow(quickMs: number): CountedOverview | undefined {
     if (this.#tookMs < quickMs || (!this.#isReading && this.#isFresh())) return undefined
     // Defer the refresh, so that it does not delay this response. The page's script usually triggers it sooner.
     this.#clock.after(refreshDelayMs, () => void this.overview().catch(() => undefined))
     return this.#last
   }
 
-  get last(): LastOverview | undefined {
+  get last(): CountedOverview | undefined {
     return this.#last
   }
 
@@ -149,7 +146,7 @@ export class TreeReader {
 
   /** Samples the throughput of the queues of the last overview, and of those that its groups have created since. */
   async sampleQueues(): Promise<void> {
-    const { queues = [], groups = [] } = this.#last?.overview ?? {}
+    const { queues = [], groups = [] } = this.#last ?? {}
     const paths = new Set(queues.map(({ path }) => path))
     for (const group of groups.slice(0, maxFollowed))
       for (const { path } of await findQueues(await this.session(), group.path, { timeoutMs }))
@@ -157,14 +154,20 @@ export class TreeReader {
     for (const path of paths.values().take(maxSampled)) await this.queues.sample(path)
   }
 
+  /** What a reading costs. One that was slow by itself has waited, as for an election. */
+  get #tookMs(): number {
+    return this.#durationsMs.length === 0 ? 0 : Math.min(...this.#durationsMs)
+  }
+
   #isFresh(): boolean {
     const ageMs = this.#clock.nowMs() - this.#readEndedMs
-    return ageMs < Math.max(freshMs, 9 * this.#tookMs)
+    return ageMs < Math.min(Math.max(keep.fromMs, 9 * this.#tookMs), keep.upToMs)
   }
 
   async #read(): Promise<CountedOverview> {
     const session = await this.session()
-    const found = await overview(session, { timeoutMs })
+    const readMs = this.#clock.wallMs()
+    const found = { ...(await overview(session, { timeoutMs })), readMs }
     for (const { path, folder } of found.groups) this.#followGroup(session, path, folder)
     const paths = found.queues.map(({ path }) => path)
     return this.queues.all(paths).then(
