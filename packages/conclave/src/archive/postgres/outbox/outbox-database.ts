@@ -2,7 +2,7 @@
 import type { OutboxDatabase } from '@conclave/recipes'
 import type { EnsembleTable } from '../../url/archive-options.ts'
 import { markTransaction } from './outbox-insertion.ts'
-import { outboxTableOf } from './outbox-place.ts'
+import { outboxTableOf } from '../postgres-outbox-table.ts'
 
 export function outboxDatabaseOf(objects: EnsembleTable, appPath: string): OutboxDatabase {
   const place = { ...outboxTableOf(objects), appPath }

@@ -9,7 +9,7 @@
 import { CoordinationError } from '@conclave/core'
 import type { MarkedTransaction, OutboxRow, SqlTransaction } from '@conclave/recipes'
 import { databaseOrigin, sqlName, sqlNameOf } from '../postgres-statements.ts'
-import type { OutboxPlace } from './outbox-place.ts'
+import type { OutboxPlace } from '../postgres-outbox-table.ts'
 import { answerPrefix, askerOf, hasSqlState, type Ask } from './sql-transaction.ts'
 
 /** A statement has at most this much of rows beyond its first. */

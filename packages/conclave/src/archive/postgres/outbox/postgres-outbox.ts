@@ -23,7 +23,7 @@ import { PostgresPasswords } from '../postgres-passwords.ts'
 import type { Driver, Row } from '../postgres-session.ts'
 import { sqlName, sqlNameOf, stopTruncation } from '../postgres-statements.ts'
 import { commitOrderOf } from './commit-order.ts'
-import { outboxCreationOf, type OutboxPlace } from './outbox-place.ts'
+import { outboxCreationOf, type OutboxPlace } from '../postgres-outbox-table.ts'
 import { outboxStatementsFor, type OutboxStatements } from './outbox-statements.ts'
 
 const maxAttempts = 4

@@ -1,7 +1,7 @@
 /** Where the outbox table is, and how it is defined. */
-import type { PostgresTable } from '../../url/postgres-options.ts'
-import type { Creation } from '../postgres-creation.ts'
-import { sqlName, sqlNameOf, withoutTruncation } from '../postgres-statements.ts'
+import type { PostgresTable } from '../url/postgres-options.ts'
+import type { Creation } from './postgres-creation.ts'
+import { sqlName, sqlNameOf, withoutTruncation } from './postgres-statements.ts'
 
 /** The rows of one service's app. */
 export interface OutboxPlace extends PostgresTable {
