@@ -139,6 +139,7 @@ const short: Partial<Record<Version, readonly string[]>> = {
     'a bucket with a tail',
     'PostgreSQL with a tail',
   ],
+  '0.13.0': ['a directory after a kill', 'PostgreSQL as the ensemble'],
 }
 
 /** A trial with shared storage spends most of its time waiting for a lease to end. */
