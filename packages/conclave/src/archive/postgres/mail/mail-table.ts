@@ -54,8 +54,8 @@ export class MailTable {
   }
 
   /**
-   * Returns `undefined` if the table is missing. The first reader beside the objects creates it, because a client may lack the right.
-   * Creating it again, without a letter for it, would get in the way of a restore.
+   * Returns `undefined` if the table is missing. A replica creates it once the objects exist, because a client may lack the right.
+   * It does not create a dropped table again, which would get in the way of a restore.
    */
   async findForReading(call: Call): Promise<UsableTable | undefined> {
     if (this.#usable !== undefined) return this.#usable
@@ -67,10 +67,12 @@ export class MailTable {
 
   /** Creates the table if it is missing. */
   async findForSending(call: Call): Promise<UsableTable> {
-    const row = this.#usable ? {} : await this.#survey(call)
-    if (this.#usable === undefined) await this.#create(call, row)
-    if (this.#usable === undefined) throw new CreationRefused('the new table has been dropped')
-    return this.#usable
+    if (this.#usable === undefined) {
+      const row = await this.#survey(call)
+      if (!row['found']) await this.#create(call, row)
+    }
+    if (this.#usable !== undefined) return this.#usable
+    throw new CreationRefused('the table of mailboxes was dropped right after its creation')
   }
 
   /** Call it if the table may have been dropped or superseded, or the rights revoked. */

@@ -14,7 +14,7 @@ const mib = 1024 * 1024
 const discardAfter = { ms: 5_000, bytes: 4 * mib }
 /** Each sweep reads the next slice of the table, so a large one delays no heartbeat. */
 const sweeping = { everyMs: 60_000, pageCount: 2_048 }
-/** A vacuum follows this many bytes of letters. */
+/** A vacuum follows this many bytes of letters, or a quarter of the table's size if that is more. */
 export const vacuumBytes = 32 * mib
 /** Beside a long transaction a vacuum reads much and frees nothing. So the next one waits this many times as long as it has taken. */
 const vacuumPauseFactor = 10
@@ -58,7 +58,8 @@ export class MailUpkeep {
     this.#movedBytes.sinceDiscard = 0
     if (nowMs - this.#swept.atMs >= sweeping.everyMs)
       await this.#sweep(call, table, Number(row?.['page_count']))
-    const needsVacuum = this.#isFull || this.#movedBytes.sinceVacuum >= vacuumBytes
+    const needsVacuum =
+      this.#isFull || this.#movedBytes.sinceVacuum >= Math.max(vacuumBytes, this.tableBytes / 4)
     if (needsVacuum && table.isOwned && nowMs >= this.#nextVacuumMs) void this.#vacuum(table)
   }
 
