@@ -44,13 +44,13 @@ const maxCauseCount = 8
 
 /**
  * Returns true if the error, or one of its causes, may be the abort of a signal that is not at hand. Conclave's own signals abort with
- * a `CoordinationError`, and that of `AbortSignal.timeout()` with a `TimeoutError`. A reason of the application's is not recognized.
+ * a `CoordinationError`. A reason of the application's is not recognized, nor is a `TimeoutError`, which mostly tells of a slow source.
  */
 export function isAbort(error: unknown): boolean {
   for (let [cause, count] = [error, 0]; count <= maxCauseCount; count += 1) {
     const name = textPropertyOf(cause, 'name')
     if (name === undefined) return false
-    if (abortNames.includes(name) || name === 'TimeoutError') return true
+    if (abortNames.includes(name)) return true
     if (isCoordinationError(cause) && !refusals.includes(cause.code)) return true
     cause = (cause as Error).cause
   }

@@ -120,7 +120,7 @@ describe.each([
 
   test.each([
     ['abort()', AbortSignal.abort().reason, 5],
-    ['AbortSignal.timeout()', new DOMException('too slow', 'TimeoutError'), 5],
+    ['AbortSignal.timeout()', new DOMException('too slow', 'TimeoutError'), 1],
     ["a job's signal", new CoordinationError('TIMEOUT', 'maxRunMs is over'), 5],
     ['abort(), as a cause', new Error('no rates', { cause: AbortSignal.abort().reason }), 5],
     ['abort(error)', new Error('the browser has left'), 1],
@@ -135,13 +135,14 @@ describe.each([
     expect(await Promise.all(staying)).toEqual(['rates', 'rates'])
   })
 
-  test('does not queue all calls behind a source that keeps timing out', async () => {
-    const { a, slow, timed } = await shop(kind)
+  test('neither queues all calls behind a source that keeps timing out, nor floods it', async () => {
+    const { a, loads, slow, timed } = await shop(kind)
     const load = slow(new DOMException('too slow', 'TimeoutError'), 500)
     const calls = Array.from({ length: 100 }, () => a.getOrSet('k', load))
     const [, ms] = await timed(Promise.allSettled(calls))
 
     expect(ms).toBeLessThan(3_000)
+    expect(loads).toHaveLength(2)
   })
 
   test('replaces a load that hangs, in its own process and in another', async () => {
