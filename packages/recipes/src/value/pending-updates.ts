@@ -1,8 +1,10 @@
 /**
  * Counts the updates of one znode as pending writes, which ownerships wait for. An update runs a function of the
  * application, and that may itself wait for the lock whose release waits for the update. So while a function is overdue,
- * neither its update nor those queued behind it count.
+ * neither its update nor those queued behind it count. It may also wait for one of those, so that is reported.
  */
+import { CoordinationError } from '@conclave/core'
+import { asNotice } from '../support/application-callbacks.ts'
 import { beginWrite } from '../support/calls/binding.ts'
 import type { PendingWrite } from '../support/calls/pending-writes.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
@@ -15,14 +17,20 @@ export class PendingUpdates {
   readonly #sessions: Sessions
   /** Needs no limit: each entry is a pending call. */
   readonly #writes = new Set<PendingWrite>()
+  readonly #path: string
   #isOverdue = false
+  #isReported = false
 
-  constructor(sessions: Sessions) {
+  constructor(sessions: Sessions, path: string) {
     this.#sessions = sessions
+    this.#path = path
   }
 
   async track<T>(update: () => Promise<T>): Promise<T> {
-    if (this.#isOverdue) return update()
+    if (this.#isOverdue) {
+      this.#report()
+      return update()
+    }
     const write = beginWrite(this.#sessions.pendingWrites)
     this.#writes.add(write)
     try {
@@ -39,12 +47,20 @@ export class PendingUpdates {
     const cancel = startTimer(this.#sessions.clock, overdueMs, () => {
       this.#isOverdue = true
       for (const write of this.#writes) write.end()
+      if (this.#writes.size > 1) this.#report()
     })
     try {
       return await result
     } finally {
       cancel()
-      this.#isOverdue = false
+      this.#isOverdue = this.#isReported = false
     }
+  }
+
+  #report(): void {
+    if (this.#isReported) return
+    this.#isReported = true
+    const message = `the function of an update has run for over ${overdueMs} ms, and other updates of ${this.#path} wait behind it. If it waits for one of those, or for a lock whose holder does, it never ends: take the lock before the update`
+    this.#sessions.onError?.(asNotice(new CoordinationError('TIMEOUT', message)), 'update')
   }
 }

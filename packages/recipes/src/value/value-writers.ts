@@ -63,7 +63,7 @@ export class ValueWriters {
   #create(path: string): Writer {
     const { clock, entropy } = this.#sessions
     const writer = new ExactWriter(path, clock, entropy, this.#name)
-    const pending = new PendingUpdates(this.#sessions)
+    const pending = new PendingUpdates(this.#sessions, path)
     return { pending, batches: new UpdateBatches({ writer, pending, clock }), userCount: 0 }
   }
 }

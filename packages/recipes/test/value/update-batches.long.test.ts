@@ -3,6 +3,7 @@ import { CoordinationError, type Session } from 'conclave'
 import { join, Value } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
+import { memberOf } from '../members-of.ts'
 
 const path = '/app/values/list'
 
@@ -256,3 +257,15 @@ function parseNumber(text: string): number {
   if (Number.isNaN(Number(text))) throw new Error('no number')
   return Number(text)
 }
+
+test('a function that waits for an update behind it is reported once', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const open = () => app.value('total', { initial: 0 })
+  const [outer, inner] = [await open(), await open()]
+  const updating = outer.update(() => inner.update(() => 1, { timeoutMs: 20_000 })).catch(String)
+  await group.advance(21_000)
+
+  expect(errors.map(String)).toEqual([expect.stringContaining('wait behind it')])
+  expect(await updating).toContain('20000 ms')
+})

@@ -29,6 +29,8 @@ export interface Sessions extends StorageWitness, Pick<Session, 'commonVersion'>
   readonly bindings?: Bindings
   /** Set for an app. */
   readonly admission?: Admission
+  /** Set for an app. */
+  readonly onError?: (error: unknown, work: string) => void
   readonly pendingWrites: PendingWrites
   /** Set for an app. Waits for its first session, before a call's default limit begins. Returns `undefined` if the call need not wait. */
   awaitStart?(what: string, path: string, call: Call | undefined): Promise<unknown> | undefined
