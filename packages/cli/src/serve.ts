@@ -6,6 +6,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { CoordinationError, open, type Peer } from 'conclave'
+import { awaitStoppingClients } from 'conclave/internal'
 import { configurationOf, type Configuration } from './configuration/configuration.ts'
 import { hasFixedMembers, usage } from './configuration/serve-options.ts'
 import { FormationLog } from './formation-log.ts'
@@ -189,7 +190,8 @@ function onTermination(peer: Peer, signalled: Promise<string>, step: string): ()
     // With discovery, keep the default timeout of `close`. It equals `shutdownTimeoutMs`, except that the last voters
     // may also wait for a replica to replace them.
     const hasDiscovery = peer.status().directoryId !== undefined
-    closing = peer.close({ timeoutMs: hasDiscovery ? undefined : shutdownTimeoutMs })
+    const timeoutMs = hasDiscovery ? undefined : shutdownTimeoutMs
+    closing = awaitStoppingClients(peer).then(() => peer.close({ timeoutMs }))
   })
   return async () => closing
 }

@@ -127,6 +127,7 @@ export type { SizeLimits } from './table/table.ts'
 export type { StoreState } from './overview/stores.ts'
 export { SaveWait } from './support/calls/save-wait.ts'
 export { warnOfError } from './support/application-callbacks.ts'
+export { serveStoppingClients } from './app/stopping-clients.ts'
 export type { Queue } from './app/queues.ts'
 export type {
   ForeignRow,

@@ -45,12 +45,12 @@ export class MemoryOutbox {
   }
 
   /** Returns the database as one process sees it. */
-  connect(carry: Carrier, adoption?: string): OutboxDatabase {
+  connect(carry: Carrier, fingerprints = ['shop']): OutboxDatabase {
     const mark: OutboxDatabase['mark'] = async (tx) => ({
       origin: await carry('mark', () => this.origin, unlimited),
       insert: (queue, rows, signal) => carry('insert', () => this.#insert(tx, queue, rows), signal),
     })
-    return { adoption, mark, open: async () => this.#tableBehind(carry) }
+    return { fingerprints, mark, open: async () => this.#tableBehind(carry) }
   }
 
   #tableBehind(carry: Carrier): OutboxTable {

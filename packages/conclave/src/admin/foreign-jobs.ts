@@ -2,7 +2,7 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { findForeignRows, type ForeignRow } from '@conclave/recipes'
 import { outboxDatabaseOf } from '../archive/postgres/outbox/outbox-database.ts'
-import { locationOf } from './backup/using-archive.ts'
+import { loadService, type ServiceOptions } from '../client/client-options.ts'
 
 /** The foreign jobs of one app. */
 export interface ForeignJobs extends Disposable {
@@ -11,20 +11,21 @@ export interface ForeignJobs extends Disposable {
   delete(jobs: readonly ForeignRow[], signal: AbortSignal): Promise<void>
 }
 
-/** `session` must be one of the service at `url`. Rejects with `BAD_ARGUMENT` if that is no database. */
+/** `session` must be one of that service. Rejects with `BAD_ARGUMENT` unless its ensemble is in PostgreSQL. */
 export async function openForeignJobs(
   session: Session,
-  url: string,
+  service: ServiceOptions,
   appPath: string,
 ): Promise<ForeignJobs> {
-  const { place, label } = locationOf(url)
-  if (place.type !== 'postgres') {
-    const message = `${label} has no outbox, which only a service on PostgreSQL has`
+  const { database } = await loadService(service)
+  if (database === undefined) {
+    const message = 'only a service on PostgreSQL has an outbox: give the URL of its database'
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
-  const table = await outboxDatabaseOf(place, appPath).open()
+  const [table, { fingerprints }] = [await outboxDatabaseOf(database, appPath).open(), database]
   return {
-    list: (limit, signal) => findForeignRows(session, table, { appPath, limit }, signal),
+    list: (limit, signal) =>
+      findForeignRows(session, table, { appPath, fingerprints, limit }, signal),
     delete: (jobs, signal) =>
       table.delete(
         jobs.map(({ token }) => token),

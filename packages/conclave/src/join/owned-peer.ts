@@ -1,6 +1,12 @@
 /** Peers that an app owns and closes at its shutdown: those that `join` opens, or that a framework adapter is given. */
-import type { OwnedPeer } from '@conclave/recipes'
-import { isRecord, planPeerClose, machineClock, voterWorkMs } from '@conclave/runtime'
+import { localMsOf, serveStoppingClients, systemClock, type OwnedPeer } from '@conclave/recipes'
+import {
+  defaultGraceMs,
+  isRecord,
+  planPeerClose,
+  machineClock,
+  voterWorkMs,
+} from '@conclave/runtime'
 import type { SourceOptions } from '../client/client-options.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import { hostOf } from '../peer/host.ts'
@@ -44,6 +50,13 @@ export function ownedPeer(peer: Peer | SharedPeer, workMs: OwnedPeer['workMs']):
     peer.close(new CloseBudget({ signal, ...planPeerClose(timeoutMs) }, machineClock))
   const announceStop = (): void => hostOf(peer)?.announceStop()
   return { workMs, close, announceStop, ephemerals: () => ephemeralsOn(peer) }
+}
+
+/** Lets a peer without an app serve its stopping clients after a stop signal, for the default grace period. Never rejects. */
+export async function awaitStoppingClients(peer: Peer): Promise<void> {
+  const startMs = localMsOf(systemClock)
+  const period = { startMs, untilMs: startMs + defaultGraceMs() }
+  await serveStoppingClients(systemClock, () => ephemeralsOn(peer), period).catch(() => undefined)
 }
 
 /** Returns none if another process runs the peer. */

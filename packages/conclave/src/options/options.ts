@@ -1,4 +1,5 @@
 /** Checks the options of `open`, before anything is opened, and fills in the defaults. */
+import { createHmac } from 'node:crypto'
 import { resolve } from 'node:path'
 import {
   defaultLimits,
@@ -21,7 +22,8 @@ import {
   wordOption,
   type Bag,
 } from '@conclave/runtime'
-import type { ArchiveLocation, EnsembleTable } from '../archive/url/archive-options.ts'
+import type { ArchiveLocation } from '../archive/url/archive-options.ts'
+import type { EnsembleTable } from '../archive/url/postgres-options.ts'
 import type { AskPassword, DatabaseLogin } from '../archive/url/database-password.ts'
 import { isPostgresUrl } from '../archive/url/postgres-url.ts'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
@@ -279,10 +281,13 @@ export function askPasswordOf({ archive }: PeerOptions): AskPassword | undefined
 }
 
 /** Returns the table that the option `ensemble` names, if that is a database's URL. */
-export function databaseOf({ discovery }: PeerOptions): EnsembleTable | undefined {
-  if (discovery?.source.type !== 'registry') return undefined
-  const { place, adopt } = discovery.source.location
-  return place.type === 'postgres' ? { ...place, adopt } : undefined
+export function databaseOf({ discovery, network }: PeerOptions): EnsembleTable | undefined {
+  const place = discovery?.source.type === 'registry' ? discovery.source.location.place : undefined
+  if (place?.type !== 'postgres') return undefined
+  const fingerprints = (network?.secret ?? []).map((secret) =>
+    createHmac('sha256', secret).update('conclave outbox').digest('hex').slice(0, 16),
+  )
+  return { ...place, fingerprints }
 }
 
 /** Checks `id` and `ensemble`, and the options of the network that they need. */

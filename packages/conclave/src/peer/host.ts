@@ -2,7 +2,7 @@
 import { env } from 'node:process'
 import type { RelayAccess } from '@conclave/net'
 import type { SessionHost } from '@conclave/recipes'
-import type { EnsembleTable } from '../archive/url/archive-options.ts'
+import type { EnsembleTable } from '../archive/url/postgres-options.ts'
 import type { Peer } from './api/peer.ts'
 import type { SharedPeer } from './api/shared-peer.ts'
 import type { InspectedPeer } from './monitoring/inspection.ts'

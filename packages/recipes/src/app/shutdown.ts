@@ -86,7 +86,7 @@ export async function shutDown(
 
   // 4. Clients that are stopping too get the rest of the grace period.
   if (period !== undefined && peer.ephemerals !== undefined && !hasRunningCallbacks) {
-    const serving = serveStoppingClients(app, peer.ephemerals, period, signal)
+    const serving = serveStoppingClients(clock, peer.ephemerals, period, signal)
     await resolves(app, serving, until(period.untilMs))
   }
 

@@ -5,7 +5,7 @@
 import type { Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { housekeeping } from '../support/calls/binding.ts'
-import { localMsOf } from '../support/clock.ts'
+import { localMsOf, type Clock } from '../support/clock.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 
 const noticePattern = /\/stopping-[\da-f]{32}$/
@@ -49,10 +49,10 @@ export class StopNotice {
  * on that replica own. The stop has begun at `startMs`.
  */
 export async function serveStoppingClients(
-  { clock }: ReconnectingSession,
+  clock: Clock,
   ephemerals: () => Promise<readonly string[]>,
   { startMs, untilMs }: { readonly startMs: number; readonly untilMs: number },
-  signal: AbortSignal | undefined,
+  signal?: AbortSignal,
 ): Promise<void> {
   while (localMsOf(clock) < untilMs) {
     const mayBeEarly = localMsOf(clock) < startMs + signalSkewMs

@@ -12,7 +12,7 @@ type Request = Parameters<Carrier>[0]
 export async function processOn(
   group: TestEnsemble,
   table: MemoryOutbox,
-  { adoption, path = '/shop' }: { adoption?: string; path?: string } = {},
+  { secrets, path = '/shop' }: { secrets?: string[]; path?: string } = {},
 ) {
   const errors: string[] = []
   const requests: Request[] = []
@@ -29,7 +29,7 @@ export async function processOn(
     return reply
   }
   const onError = (error: unknown, work: string) => errors.push(`${work}: ${String(error)}`)
-  const host = { peer: undefined, database: table.connect(carry, adoption) }
+  const host = { peer: undefined, database: table.connect(carry, secrets) }
   const app = await join(group.peer(1), path, { clock: group.clock, onError }, host)
   const problems = () => app.health().works.flatMap(({ name, problem }) => (problem ? name : []))
   return { app, queue: app.queue('q'), errors, requests, problems, ...hooks }

@@ -54,7 +54,7 @@ describe('a sealed row', () => {
     expect(errors).toEqual([expect.stringMatching(/has 1 job .* `conclave outbox \/shop`/)])
 
     const direct = await table.connect(async (_, run) => run()).open()
-    const wanted = { appPath: '/shop', limit: 10 }
+    const wanted = { appPath: '/shop', fingerprints: ['shop'], limit: 10 }
     expect(await findForeignRows(await app.session(), direct, wanted, signal)).toEqual([foreign])
     await direct.delete([foreign.token], signal)
     await group.advance(31_000)
@@ -71,17 +71,53 @@ describe('a sealed row', () => {
     const [dumped, later] = [await rowFrom(original, table), await rowFrom(original, table)]
     await original.app.close()
     ;[table.origin, table.rows] = [origin, [dumped]]
-    const adopter = await processOn(group, table, { adoption: '8d68911b' })
+    const adopter = await processOn(group, table, { secrets: ['staging'] })
     const seen = collect(adopter.queue)
     await group.advance(5_000)
     await adopter.app.close()
 
     table.rows = [...table.rows, later]
-    const { queue } = await processOn(group, table)
+    const { queue } = await processOn(group, table, { secrets: ['staging'] })
     queue.work(({ data }) => void seen.push(data))
     await commit(table, queue, 'own')
     await group.advance(5_000)
     expect(seen.sort()).toEqual([...expected, 'own'])
+  })
+
+  test('is foreign to a command after an adoption, before any process has used a queue', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const table = new MemoryOutbox()
+    const original = await processOn(group, table)
+    const row = await rowFrom(original, table)
+    await original.app.close()
+    ;[table.origin, table.rows] = ['the copy', [row]]
+    const [session, direct] = [
+      await group.peer(1).session(),
+      await table.connect(async (_, run) => run()).open(),
+    ]
+    const foreignTo = (secret: string) =>
+      findForeignRows(
+        session,
+        direct,
+        { appPath: '/shop', fingerprints: [secret], limit: 9 },
+        signal,
+      )
+    expect([await foreignTo('staging'), await foreignTo('shop')]).toEqual([[row], []])
+  })
+
+  test('runs after a rotation of the secret and a restart of the database', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const table = new MemoryOutbox()
+    const first = await processOn(group, table, { secrets: ['old'] })
+    const row = await rowFrom(first, table)
+    await first.app.close()
+    const second = await processOn(group, table, { secrets: ['old', 'new'] })
+    await group.advance(1_000)
+    await second.app.close()
+    ;[table.origin, table.rows] = ['second run', [row]]
+    const seen = collect((await processOn(group, table, { secrets: ['new'] })).queue)
+    await group.advance(2_000)
+    expect(seen).toEqual(['a secret'])
   })
 
   test('runs although the znodes have gone back in time, if a process remembers the key', async () => {

@@ -311,21 +311,23 @@ describe('a job that is still in the table', () => {
     },
   )
 
-  test('holds up no worker while the table hangs, and its call names the outbox', async () => {
+  test('holds up neither the worker nor other adds while the table hangs, and is named as the cause', async () => {
     await using group = await ensemble({ peers: 1 })
     const { queue, before } = await withoutPolls(group, new MemoryOutbox())
-    await queue.add(1)
     before.find = never
     const removing = queue.remove('x').catch(String)
-    const adding = queue.add(2)
+    await queue.add(1)
+    const hurried = queue.add(2, { id: 'x', timeoutMs: 500 }).catch(String)
+    const adding = Promise.all([queue.add(3, { id: 'x' }), queue.add(4)])
     const seen: unknown[] = []
     queue.work(async (job) => void seen.push(await job.step('read', () => job.data)))
     await group.advance(1_000)
-    expect(seen).toEqual([1])
+    expect([seen, await hurried]).toEqual([[1], expect.stringContaining('the outbox table')])
 
     await group.advance(8_000)
     expect(await removing).toContain('a request for the outbox was cancelled')
-    expect([await adding, seen]).toMatchObject([{ isNew: true }, [1, 2]])
+    await adding
+    expect(seen).toEqual([1, 3, 4])
   })
 
   test('is removed by a call that close() finds unfinished, and by none with a bad option', async () => {

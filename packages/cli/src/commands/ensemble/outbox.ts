@@ -17,13 +17,15 @@ It needs the database's URL as --to.`,
   examples: ['outbox /shop', 'outbox /shop --delete'],
   isWriting: true,
   async run({ values: [app = ''], flags, ensemble, limits, screen, isJson }) {
-    const [appPath, url] = [pathFrom(app), ensemble.bucket]
-    if (url === undefined) throw new UsageError('outbox needs the URL of the database as --to')
+    const appPath = pathFrom(app)
+    const service = ensemble.bucket === undefined ? '' : await ensemble.relaySource()
+    if (typeof service === 'string')
+      throw new UsageError('outbox needs the URL of the database as --to')
     const { openForeignJobs } = await import('conclave/internal')
     const session = await ensemble.session()
     if ((await session.exists(appPath, limits)) === undefined)
       throw new UsageError(`no app has joined ${appPath}: give the path of join()`)
-    using foreign = await openForeignJobs(session, url, appPath)
+    using foreign = await openForeignJobs(session, service, appPath)
     const limit = (): AbortSignal =>
       AbortSignal.any([limits.signal, AbortSignal.timeout(limits.timeoutMs)])
     let jobs = await foreign.list(jobsPerPage, limit())

@@ -1,5 +1,6 @@
 /** Where the outbox table is, and how it is defined. */
 import type { PostgresTable } from '../url/postgres-options.ts'
+import { commitOrderOf } from './postgres-commit-order.ts'
 import type { Creation } from './postgres-creation.ts'
 import { sqlName, sqlNameOf, withoutTruncation } from './postgres-statements.ts'
 
@@ -15,7 +16,8 @@ export function outboxTableOf(objects: PostgresTable): PostgresTable {
   return { ...objects, table }
 }
 
-export function outboxCreationOf(place: PostgresTable): Creation {
+/** The table of a new service comes with its trigger, so that no dump lacks either. */
+export function outboxCreationOf(place: PostgresTable, isServiceNew = false): Creation {
   const [name, schema] = [sqlNameOf(place), sqlName(place.schema)]
   // Names are bytes, because the database's encoding may lack their characters.
   const statement = `DO $$ BEGIN
@@ -23,7 +25,7 @@ export function outboxCreationOf(place: PostgresTable): Creation {
     CREATE TABLE ${name} (token text COLLATE "C" PRIMARY KEY, seq bigint GENERATED ALWAYS AS IDENTITY,
       prefix text COLLATE "C" NOT NULL, app bytea NOT NULL, queue bytea NOT NULL, id bytea NOT NULL,
       options bytea NOT NULL, data bytea NOT NULL) WITH ${withoutTruncation};
-    CREATE INDEX ON ${name} (prefix, app, queue, seq);
+    CREATE INDEX ON ${name} (prefix, app, queue, seq); ${isServiceNew ? commitOrderOf(place).beside : ''}
   END $$`
   return { place, statement }
 }

@@ -50,9 +50,6 @@ export interface ArchiveLocation {
   readonly movedToSite?: string
 }
 
-/** The table that is an ensemble, with the setting `adopt` of its URL. */
-export type EnsembleTable = PostgresTable & { readonly adopt?: string | undefined }
-
 const commonSettings = ['keepDays', 'adopt', 'movedToSite']
 const defaultKeepDays = 3
 const defaultAppendsPerSecond = 4

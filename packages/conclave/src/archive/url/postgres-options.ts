@@ -43,6 +43,12 @@ export interface PostgresTable {
   readonly site?: string
 }
 
+/** The table that is an ensemble, with the secrets of this process. */
+export interface EnsembleTable extends PostgresTable {
+  /** One for each secret. It does not give the secret away. */
+  readonly fingerprints: readonly string[]
+}
+
 type Refuse = (advice: string) => never
 
 /** The settings of the place, which follow `conclave.`. */

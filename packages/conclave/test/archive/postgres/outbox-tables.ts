@@ -12,7 +12,8 @@ import { newOwner, urlOf } from './databases.ts'
 export const { signal } = new AbortController()
 
 export async function outboxAt(url: string, appPath = '/shop') {
-  const database = outboxDatabaseOf(archiveOption(url)!.place as PostgresTable, appPath)
+  const objects = archiveOption(url)!.place as PostgresTable
+  const database = outboxDatabaseOf({ ...objects, fingerprints: [] }, appPath)
   const outbox = await database.open()
   onTestFinished(() => outbox.close())
   const mark = (tx: SqlTransaction) => database.mark(tx, randomBytes(16).toHex())

@@ -292,7 +292,9 @@ describe('the table', () => {
     )
     for (const [at, policy] of policies.entries())
       await client.query(`CREATE POLICY p${at} ON conclave.outbox ${policy}`)
-    const refusal: unknown = expect.stringContaining(`row-level security can hide its rows from "${name}"`)
+    const refusal: unknown = expect.stringContaining(
+      `row-level security can hide its rows from "${name}"`,
+    )
     const queues = await outbox.survey([], signal).then((found) => found.queues, String)
     const found = await outbox.find([], 'q', ['a'], signal).catch(String)
     expect([queues, found]).toEqual(isUsable ? [['q'], ['a']] : [refusal, refusal])
@@ -324,7 +326,8 @@ describe('the table', () => {
     const { outbox } = await outboxAt(url)
     await outbox.upgrade(signal)
     await server.run('pg_dump', '-Fc', '-f', 'after.dump', name)
-    for (const dump of ['after.dump', 'before.dump'])
+    await server.run('pg_dump', '-Fc', '-f', 'without.dump', '--exclude-schema=conclave', name)
+    for (const dump of ['without.dump', 'after.dump', 'before.dump'])
       await server.run('pg_restore', '--clean', '--single-transaction', '-d', name, dump)
     await expect(outbox.upgrade(signal)).resolves.toBeUndefined()
   })

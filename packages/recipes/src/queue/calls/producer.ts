@@ -29,7 +29,7 @@ import type {
   SqlTransaction,
 } from '../types.ts'
 import { refuseBullMqOptions, refuseJobName } from '../bullmq-habits.ts'
-import { addJobs, releaseResult, type PlacedJob } from '../writing/changes.ts'
+import { releaseResult, type PlacedJob } from '../writing/changes.ts'
 import { transactionLimits } from '../writing/writer.ts'
 import { asPendingWrite, housekeeping } from '../../support/calls/binding.ts'
 
@@ -149,8 +149,8 @@ export class Producer {
       count = checked.length
       return await inSendSpan(this.#link.state.name, checked, async (traced) => {
         while (added.length < count) {
-          const change = addJobs(nextPartOf(traced, added.length))
-          const { placed, refusal } = await this.#link.submit(what, change, limits())
+          const part = nextPartOf(traced, added.length)
+          const { placed, refusal } = await this.#link.submitAdd(what, part, limits())
           for (const { id, isNew } of placed) added.push({ id, isNew })
           this.#link.noWorkerWarning.onAdded()
           if (refusal !== undefined) throw refusal
@@ -197,7 +197,7 @@ export class Producer {
 
   #addOne(what: string, job: CheckedJob, call: Call | undefined): Promise<PlacedJob> {
     return inSendSpan(this.#link.state.name, [job], async (traced) => {
-      const { placed, refusal } = await withCaller(this.#link.submit(what, addJobs(traced), call))
+      const { placed, refusal } = await withCaller(this.#link.submitAdd(what, traced, call))
       if (refusal !== undefined) throw refusal
       this.#link.noWorkerWarning.onAdded()
       return placed[0] as PlacedJob

@@ -1,15 +1,17 @@
 /** Connects the calls of one queue to its writer. All queues of an app share one write queue, with a lane for each. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { housekeeping } from '../../support/calls/binding.ts'
-import { WriteQueue, type WriteOrder } from '../../support/writes/write-queue.ts'
+import { WriteQueue, type Hold, type WriteOrder } from '../../support/writes/write-queue.ts'
+import type { CheckedJob } from '../arguments.ts'
 import type { RetryRules } from '../format/job-batch.ts'
 import { Outbox, type OutboxSource } from '../outbox/outbox.ts'
+import { HeldCalls } from './held-calls.ts'
 import { NoWorkerWarning } from './no-worker-warning.ts'
 import { QueueState, type QueueHost } from '../queue-state.ts'
 import { Pages } from '../reading/pages.ts'
 import { LingeringJobs } from '../working/lingering-jobs.ts'
 import { StartPacer } from '../working/start-pacer.ts'
-import type { Change } from '../writing/changes.ts'
+import { addJobs, type Admitted, type Change } from '../writing/changes.ts'
 import { QueueWriter } from '../writing/writer.ts'
 
 /** Long enough for a failover. */
@@ -28,6 +30,7 @@ export class QueueLink {
   /** There is none unless the ensemble is in PostgreSQL. */
   readonly outbox: Outbox | undefined
   readonly #writes: WriteQueue<Change, unknown>
+  readonly #heldCalls = new HeldCalls()
 
   constructor(
     state: QueueState,
@@ -76,7 +79,15 @@ export class QueueLink {
   ): Promise<Result> {
     const { outbox, state } = this
     if (outbox?.mayBeUsed !== true) return this.submit(what, change, call)
-    return this.submit(what, change, call, (over) => outbox.afterRowsOf(state.name, id, over))
+    const reason = 'a call by id has to look into the outbox table first, and that has not ended'
+    const until: Hold['until'] = (over) => outbox.afterRowsOf(state.name, id, over)
+    return this.#heldCalls.note(this.submit(what, change, call, { reason, until }), id)
+  }
+
+  /** Like `submit`. It waits behind a call of `submitForId` only if their order matters. */
+  submitAdd(what: string, jobs: readonly CheckedJob[], call: Call | undefined): Promise<Admitted> {
+    if (!this.#heldCalls.precede(jobs)) return this.submit(what, addJobs(jobs), call, 'ahead')
+    return this.#heldCalls.note(this.submit(what, addJobs(jobs), call), undefined)
   }
 
   /** Lets the writer ask the workers for their plans. Resolves after its next pass. */

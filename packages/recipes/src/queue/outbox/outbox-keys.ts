@@ -2,8 +2,9 @@
  * The keys that seal the rows of an app. They are in its tree, so a log of SQL shows no job, and another service that is given a
  * dump of the database runs none.
  *
- * A service that adopts the data of another gets its keys too. So it makes a new key, and the earlier ones then open only rows that
- * were inserted at the origin of that moment. Those are its own, if it has adopted its data in place, as for a new schema.
+ * A service that adopts the data of another gets its keys too. So each key lists the fingerprints of its service's secrets, and a process
+ * that finds none of its own makes a new key. The earlier ones then open only rows that were inserted at the origin of that moment. Those
+ * are its own, if it has adopted its data in place, as after the loss of a secret.
  */
 import { randomBytes } from 'node:crypto'
 import type { Labels } from './outbox-table.ts'
@@ -13,8 +14,8 @@ export interface OutboxKey {
   readonly id: string
   /** 256 bits, in base64. */
   readonly secret: string
-  /** The setting `adopt` of the process that has made it. */
-  readonly adoption?: string | undefined
+  /** Those of the processes that have used it. A rotation adds the new secret's, while processes have both. */
+  readonly fingerprints: readonly string[]
   /** Set once a later key has replaced it. */
   readonly onlyAt?: string | undefined
 }
@@ -22,19 +23,25 @@ export interface OutboxKey {
 /** The last key seals new rows. */
 export type OutboxKeys = readonly OutboxKey[]
 
-/** Returns true if a process with this setting `adopt` may use the keys. */
-export function areOwn(keys: OutboxKeys, adoption: string | undefined): boolean {
-  return keys.some((key) => adoption === undefined || key.adoption === adoption)
+/** Returns true if a process with these fingerprints may use the keys. A service without a secret cannot be told from another. */
+export function areOwn(keys: OutboxKeys, own: readonly string[]): boolean {
+  return keys.some((key) => isOwn(key, own))
 }
 
-/** Returns the keys with a new last one. */
-export function withNewKey(
-  keys: OutboxKeys,
-  origin: string,
-  adoption: string | undefined,
-): OutboxKeys {
-  const key = { id: randomBytes(8).toHex(), secret: randomBytes(32).toBase64(), adoption }
-  return [...keys.map((earlier) => ({ onlyAt: origin, ...earlier })), key]
+/** Returns the keys as a process with these fingerprints stores them. */
+export function ownKeysOf(keys: OutboxKeys, own: readonly string[], origin: string): OutboxKeys {
+  if (areOwn(keys, own)) {
+    const extended = (key: OutboxKey): string[] => [...new Set([...key.fingerprints, ...own])]
+    return keys.map((key) => (isOwn(key, own) ? { ...key, fingerprints: extended(key) } : key))
+  }
+  const key = { id: randomBytes(8).toHex(), secret: randomBytes(32).toBase64(), fingerprints: own }
+  return [...keys.map((earlier) => ({ ...earlier, onlyAt: earlier.onlyAt ?? origin })), key]
+}
+
+function isOwn({ fingerprints }: OutboxKey, own: readonly string[]): boolean {
+  return (
+    own.length === 0 || fingerprints.length === 0 || own.some((one) => fingerprints.includes(one))
+  )
 }
 
 /** Returns the label of a row that is sealed with `key`, and inserted at `origin`. */

@@ -99,7 +99,7 @@ export class OutboxStore {
   /** Brings the znodes up to date, and creates those that are missing. */
   async publish(origin: string, signal: AbortSignal): Promise<OutboxState> {
     const { clock, entropy } = this.#sessions
-    const news = { origin, adoption: this.#database.adoption, lastKeys: this.#lastKeys }
+    const news = { origin, fingerprints: this.#database.fingerprints, lastKeys: this.#lastKeys }
     const state = await inSession(this.#sessions, signal, (session) =>
       updateZnodes({ session, clock, entropy }, this.#layout, news, signal),
     )
@@ -122,7 +122,7 @@ export class OutboxStore {
   async #findOwnState(signal: AbortSignal): Promise<OutboxState | undefined> {
     await this.findUse(signal)
     const keys = this.#state?.keys ?? []
-    return keys.length === 0 || areOwn(keys, this.#database.adoption) ? this.#state : undefined
+    return keys.length === 0 || areOwn(keys, this.#database.fingerprints) ? this.#state : undefined
   }
 
   #beginSetup(): Setup {

@@ -20,8 +20,8 @@ export type Labels = readonly string[]
 
 /** The database of the ensemble, as one app uses it. */
 export interface OutboxDatabase {
-  /** The setting `adopt` of this process. */
-  readonly adoption?: string | undefined
+  /** One for each secret of this process. */
+  readonly fingerprints: readonly string[]
   /**
    * Sets a mark that ends with the transaction, and changes nothing else. It hands that statement to the driver before it returns,
    * because the connection may serve another transaction a moment later. `token` is random hex digits. Rejects with `BAD_OPTION`

@@ -5,7 +5,7 @@ import { scanned } from '../../support/calls/scanned.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { ensureZnode, retry, type Dependencies } from '../../support/writes/retry.ts'
 import { observeRollout } from '../format-guard.ts'
-import { areOwn, withNewKey, type OutboxKeys } from './outbox-keys.ts'
+import { ownKeysOf, type OutboxKeys } from './outbox-keys.ts'
 import type { OutboxLayout, OutboxState } from './outbox-layout.ts'
 
 /** The first version of the protocol whose processes read sealed rows. */
@@ -14,7 +14,7 @@ const sealingVersion = 13
 /** What a process knows that the znodes may lack. */
 export interface OutboxNews {
   readonly origin: string
-  readonly adoption: string | undefined
+  readonly fingerprints: readonly string[]
   /** The keys that it has seen last. */
   readonly lastKeys: OutboxKeys
 }
@@ -33,7 +33,7 @@ export async function readZnodes(
 export function updateZnodes(
   dependencies: Dependencies,
   layout: OutboxLayout,
-  { origin, adoption, lastKeys }: OutboxNews,
+  { origin, fingerprints, lastKeys }: OutboxNews,
   signal: AbortSignal,
 ): Promise<OutboxState> {
   const { session, clock } = dependencies
@@ -45,12 +45,12 @@ export function updateZnodes(
       if (!znodes.has(path)) await orAborted(ensureZnode(dependencies, path), signal)
 
     const stored = znodes.get(layout.keys)
-    let keys = stored === undefined ? lastKeys : layout.keysIn(znodes)
-    const needsKey = !areOwn(keys, adoption)
-    if (needsKey) keys = withNewKey(keys, origin, adoption)
-    if (stored === undefined) await session.create(layout.keys, JSON.stringify(keys), { signal })
-    else if (needsKey)
-      await session.set(layout.keys, JSON.stringify(keys), { version: stored.stat.version, signal })
+    const found = stored === undefined ? lastKeys : layout.keysIn(znodes)
+    const keys = ownKeysOf(found, fingerprints, origin)
+    const text = JSON.stringify(keys)
+    if (stored === undefined) await session.create(layout.keys, text, { signal })
+    else if (text !== JSON.stringify(found))
+      await session.set(layout.keys, text, { version: stored.stat.version, signal })
 
     const format = { appPath, recordPath, version: sealingVersion }
     const rollout = await observeRollout(session, format, clock.now()).catch(ignoring('NO_AUTH'))

@@ -52,6 +52,8 @@ export class PendingCall<T> {
   /** True while the call is part of a write whose outcome is unknown. */
   isSent = false
   isSettled = false
+  /** What the call waits for, if that is not the ensemble. */
+  obstacle: string | undefined
   readonly #path: string | undefined
   readonly #onSettled: () => void
   readonly #endCall = beginCall()
@@ -101,7 +103,8 @@ export class PendingCall<T> {
 
   /** Rejects with a `WaitTimeout`. */
   giveUp(ms: Waited, host: TimeoutHost): void {
-    const why = explainSilence(host, this.isSent ? 'unknown' : 'not-applied')
+    const obstacle = host.isStarting === true ? undefined : this.obstacle
+    const why = obstacle ?? explainSilence(host, this.isSent ? 'unknown' : 'not-applied')
     const message = `${gaveUp(this.what, ms)}: ${why}`
     const error = new CoordinationError('TIMEOUT', withNote(host.clock, message), this.#details())
     this.reject(Object.assign(error, { waitedFor: 'quorum', holder: undefined }))

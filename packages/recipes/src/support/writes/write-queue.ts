@@ -39,11 +39,15 @@ export interface QueuedWrite<Item, Result> {
  */
 export type FindOutcome = (session: Session) => Promise<void>
 
-/**
- * A function *holds* a call until its promise resolves, and fails the call if that rejects. The promise must settle when `over`
- * aborts. The later calls of the lane wait behind a held one, except those that go `ahead`.
- */
-export type WriteOrder = 'ahead' | ((over: Abortable) => Promise<void>)
+/** Keeps a call from being written yet. The later calls of its lane wait behind it, except those that go `ahead`. */
+export interface Hold {
+  /** Explains a timeout of these calls. */
+  readonly reason: string
+  /** Resolves when the call may be written. A rejection fails it. It must settle when `over` aborts. */
+  readonly until: (over: Abortable) => Promise<void>
+}
+
+export type WriteOrder = 'ahead' | Hold
 
 /** The recipe's part of the queue: writes one batch of a lane. */
 export interface BatchWriter<Item, Result> {
@@ -257,7 +261,7 @@ export class Lane<
 
   add(write: QueuedWrite<Item, Result>, order?: WriteOrder): void {
     if (order !== 'ahead' && (order ?? this.held) !== undefined) {
-      this.#hold(write, order?.(write.call.over))
+      this.#hold(write, order)
       return
     }
     this.#writes.push(write)
@@ -283,13 +287,16 @@ export class Lane<
     if (this.#settledCount > this.#writes.length / 2) this.#dropSettled()
   }
 
-  #hold(write: QueuedWrite<Item, Result>, ready: Promise<void> | undefined): void {
+  #hold(write: QueuedWrite<Item, Result>, hold: Hold | undefined): void {
+    const { call } = write
     const held = (this.held ??= new Set()).add(write)
-    const own = ready?.catch((error: unknown) => write.call.fail(error))
+    const own = hold?.until(call.over).catch((error: unknown) => call.fail(error))
+    call.obstacle = hold?.reason ?? held.values().next().value?.call.obstacle
     this.#released = Promise.all([this.#released, own]).then(() => {
+      call.obstacle = undefined
       held.delete(write)
       if (held.size === 0) this.held = this.#released = undefined
-      if (!write.call.isSettled) this.add(write, 'ahead')
+      if (!call.isSettled) this.add(write, 'ahead')
     })
   }
 

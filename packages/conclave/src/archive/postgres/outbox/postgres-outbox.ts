@@ -10,6 +10,7 @@ import {
   type Survey,
 } from '@conclave/recipes'
 import { loadSdk } from '../../sdk/load-sdk.ts'
+import { commitOrderOf } from '../postgres-commit-order.ts'
 import { createTable, refusePublished } from '../postgres-creation.ts'
 import {
   codeOf,
@@ -22,7 +23,6 @@ import { PostgresLane } from '../postgres-lane.ts'
 import { PostgresPasswords } from '../postgres-passwords.ts'
 import type { Driver, Row } from '../postgres-session.ts'
 import { sqlName, sqlNameOf, stopTruncation } from '../postgres-statements.ts'
-import { commitOrderOf } from './commit-order.ts'
 import { outboxCreationOf, type OutboxPlace } from '../postgres-outbox-table.ts'
 import { outboxStatementsFor, type OutboxStatements } from './outbox-statements.ts'
 
