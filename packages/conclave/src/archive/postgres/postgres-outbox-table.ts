@@ -19,13 +19,14 @@ export function outboxTableOf(objects: PostgresTable): PostgresTable {
 /** The table of a new service comes with its trigger, so that no dump lacks either. */
 export function outboxCreationOf(place: PostgresTable, isServiceNew = false): Creation {
   const [name, schema] = [sqlNameOf(place), sqlName(place.schema)]
-  // Names are bytes, because the database's encoding may lack their characters.
+  // Names are bytes, because the database's encoding may lack their characters. A role that may read all tables needs the sequence for `pg_dump`.
   const statement = `DO $$ BEGIN
     IF to_regnamespace('${schema}') IS NULL THEN CREATE SCHEMA ${schema}; END IF;
     CREATE TABLE ${name} (token text COLLATE "C" PRIMARY KEY, seq bigint GENERATED ALWAYS AS IDENTITY,
       prefix text COLLATE "C" NOT NULL, app bytea NOT NULL, queue bytea NOT NULL, id bytea NOT NULL,
       options bytea NOT NULL, data bytea NOT NULL) WITH ${withoutTruncation};
-    CREATE INDEX ON ${name} (prefix, app, queue, seq); ${isServiceNew ? commitOrderOf(place).beside : ''}
+    CREATE INDEX ON ${name} (prefix, app, queue, seq);
+    EXECUTE 'GRANT SELECT ON SEQUENCE ' || pg_get_serial_sequence('${name}', 'seq') || ' TO PUBLIC'; ${isServiceNew ? commitOrderOf(place).beside : ''}
   END $$`
   return { place, statement }
 }

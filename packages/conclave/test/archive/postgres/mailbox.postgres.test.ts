@@ -259,7 +259,7 @@ test('a role that may read the objects can still dump the database', async () =>
   const [name, reader] = [await newOwner(server), await newOwner(server)]
   const mailbox = await newMailbox(urlOf(server, name))
   const rights = `GRANT USAGE ON SCHEMA conclave TO ${reader};
-    GRANT SELECT ON ALL TABLES IN SCHEMA conclave TO ${reader}; GRANT SELECT ON ALL SEQUENCES IN SCHEMA conclave TO ${reader}`
+    GRANT SELECT ON ALL TABLES IN SCHEMA conclave TO ${reader}`
   await server.query(rights, name)
 
   await send(mailbox, 'a')

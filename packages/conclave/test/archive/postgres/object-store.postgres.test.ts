@@ -86,14 +86,19 @@ test('a missing table is empty, and only a new object creates it', async () => {
   const name = await newOwner(server)
   const place = objectStoreAt(urlOf(server, name))
   const tables = (): Promise<unknown> =>
-    server.query(`SELECT schemaname, tablename FROM pg_tables WHERE tableowner = '${name}'`, name)
+    server.query(
+      `SELECT schemaname, tablename FROM pg_tables WHERE tableowner = '${name}' ORDER BY 2`,
+      name,
+    )
 
   expect(await place.getVersioned('head')).toBeNull()
   expect(await place.swap('head', bytes, 'earlier')).toBeNull()
   await place.delete('head')
   expect(await tables()).toEqual([])
   await place.put('a', bytes)
-  expect(await tables()).toEqual([{ schemaname: 'conclave', tablename: 'objects' }])
+  expect(await tables()).toEqual(
+    ['objects', 'outbox'].map((tablename) => ({ schemaname: 'conclave', tablename })),
+  )
 })
 
 test('services with different prefixes share a table, and no object', async () => {
