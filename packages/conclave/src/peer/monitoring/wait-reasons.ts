@@ -33,7 +33,10 @@ export function waitReasonsOf(status: Status): readonly WaitReason[] {
       named(`no link to voter ${String(id)} at ${String(host)}:${String(port)}`),
     )
   // Keep the source port out of the key: it differs for each connection.
-  const refused = refusalsOfMembers(status).map((text) => ({ key: text.replace(/:\d+(?=[) ])/, ''), text }))
+  const refused = refusalsOfMembers(status).map((text) => ({
+    key: text.replace(/:\d+(?=[) ])/, ''),
+    text,
+  }))
   const failing =
     discoveryFailure === undefined || reason.includes(discoveryFailure)
       ? []

@@ -3,12 +3,12 @@ import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { join, type App } from 'conclave/recipes'
 import { Client } from 'pg'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
 import { freePorts } from '../../../../../test/support/processes/free-ports.ts'
+import { sleep } from '../../../../../test/support/processes/waiting.ts'
 import { vacuumBytes } from '../../../src/archive/postgres/mail/mail-upkeep.ts'
 import { newOwner, objectStoreAt, urlOf } from './databases.ts'
 
@@ -60,7 +60,7 @@ test('parallel dumps succeed beside busy replicas, and can be restored', async (
 
   // A worker of pg_dump gives up if anybody waits for an exclusive lock on its table.
   do await server.run('pg_dump', '-Fd', '-Z0', '--jobs=3', `--file=${name}-${(count += 1)}`, name)
-  while (!(await Promise.race([writing, sleep(1_000, false)])))
+  while (!(await Promise.race([writing, sleep(1_000).then(() => false)])))
 
   const copy = await newOwner(server)
   await server.run('pg_restore', '--jobs=3', '--exit-on-error', `--dbname=${copy}`, `${name}-1`)
