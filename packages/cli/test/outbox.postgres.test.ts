@@ -1,8 +1,7 @@
 /** `conclave outbox`, on a service whose table has a row of another one. */
 import { join } from 'conclave/recipes'
-import { Client } from 'pg'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import { startPostgres } from '../../../test/support/postgres/postgres-server.ts'
+import { connectTo, startPostgres } from '../../../test/support/postgres/postgres-server.ts'
 import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { run } from './captured-screen.ts'
 import { folderWith } from './temporary-folder.ts'
@@ -18,9 +17,8 @@ test('outbox lists and deletes only the rows of another service', async () => {
     closeOnSignals: false,
     onError: () => undefined,
   })
-  const tx = new Client({ connectionString: ensemble })
+  const tx = await connectTo(ensemble)
   onTestFinished(() => tx.end())
-  await tx.connect()
   await tx.query('BEGIN')
   // The queue is too small for them, so both rows stay.
   const jobs = ['own', 'foreign\nid'].map((id) => ({ id, data: 'x'.repeat(5_000) }))

@@ -75,6 +75,13 @@ export async function startPostgres(options: PostgresOptions = {}): Promise<Post
   return server
 }
 
+/** Opens a connection, which the caller must end. */
+export async function connectTo(connectionString: string): Promise<Client> {
+  const client = new Client({ connectionString })
+  await client.connect()
+  return client
+}
+
 /** Runs SQL on a connection of its own, and returns the rows of the last statement. */
 export async function queryAt<Row>(connectionString: string, text: string): Promise<Row[]> {
   const client = new Client({ connectionString }).on('error', () => undefined)
