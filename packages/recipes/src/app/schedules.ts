@@ -1,6 +1,6 @@
 /**
  * Implements `App.schedules`: schedules that are stored in the ensemble, and that any process can change at
- * run time. jobs/stored-schedules/ runs them within one session.
+ * run time. scheduling/stored-schedules/ runs them within one session.
  */
 import type { Call, ReadOptions } from '@conclave/core'
 import {
@@ -10,26 +10,26 @@ import {
   integerOption,
   type PointInTime,
 } from '@conclave/runtime'
-import { PlanControl } from '../jobs/stored-schedules/schedule-control.ts'
+import { PlanControl } from '../scheduling/stored-schedules/schedule-control.ts'
 import {
   describeSchedule,
   listPlans,
   type PlanListOptions,
   type PlanPage,
   type StoredPlan,
-} from '../jobs/stored-schedules/schedule-list.ts'
-import { ScheduleMember } from '../jobs/stored-schedules/schedule-member.ts'
-import { ScheduleMonitor } from '../jobs/stored-schedules/schedule-monitor.ts'
-import type { PlanRun, SchedulesDefinition } from '../jobs/stored-schedules/schedule-runs.ts'
-import { checkTiming } from '../jobs/stored-schedules/schedule-times.ts'
-import { ScheduleWorker } from '../jobs/stored-schedules/schedule-worker.ts'
-import { deleteSchedule, setSchedule } from '../jobs/stored-schedules/schedule-writes.ts'
-import { schedulePath } from '../jobs/stored-schedules/schedule-znodes.ts'
-import type { JobRecord } from '../jobs/runs/history.ts'
-import type { Operation } from '../jobs/runs/requests.ts'
-import { checkRules, runKeys } from '../jobs/runs/run-rules.ts'
-import { checkSchedule, type JobOptions } from '../jobs/schedule/schedule.ts'
-import type { When } from '../jobs/times/scheduled-times.ts'
+} from '../scheduling/stored-schedules/schedule-list.ts'
+import { ScheduleMember } from '../scheduling/stored-schedules/schedule-member.ts'
+import { ScheduleMonitor } from '../scheduling/stored-schedules/schedule-monitor.ts'
+import type { PlanRun, SchedulesDefinition } from '../scheduling/stored-schedules/schedule-runs.ts'
+import { checkTiming } from '../scheduling/stored-schedules/schedule-times.ts'
+import { ScheduleWorker } from '../scheduling/stored-schedules/schedule-worker.ts'
+import { deleteSchedule, setSchedule } from '../scheduling/stored-schedules/schedule-writes.ts'
+import { schedulePath } from '../scheduling/stored-schedules/schedule-znodes.ts'
+import type { JobRecord } from '../scheduling/runs/history.ts'
+import type { Operation } from '../scheduling/runs/requests.ts'
+import { checkRules, runKeys } from '../scheduling/runs/run-rules.ts'
+import { checkSchedule, type JobOptions } from '../scheduling/schedule/schedule.ts'
+import type { When } from '../scheduling/times/scheduled-times.ts'
 import { orAborted } from '../support/abort-signals.ts'
 import { jsonFields } from '../support/encoding/json-text.ts'
 import { checkFunction } from '../support/option-checks.ts'

@@ -4,7 +4,7 @@
  */
 import type { Session } from '@conclave/core'
 import { onOneLine } from '@conclave/core/internal'
-import type { JobFigures } from '../jobs/runs/reports.ts'
+import type { JobFigures } from '../scheduling/runs/reports.ts'
 import { link, type Abortable } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { isTraceable } from '../support/calls/call-stack.ts'

@@ -3,11 +3,11 @@ import { TextEncoder } from 'node:util'
 import {
   parseRun,
   retryMsOf,
-  type RecordedError,
   type RunState,
   type StoredRun,
-} from '../jobs/runs/run-record.ts'
-import type { JobDetails } from '../jobs/schedule/job-details.ts'
+} from '../scheduling/runs/run-record.ts'
+import type { RecordedError } from '../support/recorded-error.ts'
+import type { JobDetails } from '../scheduling/schedule/job-details.ts'
 import { lastOf, parentOf, placeOf, type Place } from './places.ts'
 
 /** A job, and its last run. */

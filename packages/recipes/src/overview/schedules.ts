@@ -1,19 +1,20 @@
 /**
  * Summarizes stored schedules for the overview: how many exist, and which have failed or skipped a run.
- * jobs/stored-schedules defines their znodes.
+ * scheduling/stored-schedules defines their znodes.
  */
 import type { Call, ReadResult, ZnodeSource } from '@conclave/core'
-import { storedScheduleOf, type StoredPlan } from '../jobs/stored-schedules/schedule-list.ts'
-import { timesOf } from '../jobs/stored-schedules/schedule-times.ts'
+import { storedScheduleOf, type StoredPlan } from '../scheduling/stored-schedules/schedule-list.ts'
+import { timesOf } from '../scheduling/stored-schedules/schedule-times.ts'
 import {
   idleRecord,
   keyAt,
   scheduleReadingOf,
   type ScheduleReading,
   type ScheduleRecord,
-} from '../jobs/stored-schedules/schedule-znodes.ts'
-import { parseRun, recordedError, type RecordedError } from '../jobs/runs/run-record.ts'
-import type { ScheduledTimes } from '../jobs/times/scheduled-times.ts'
+} from '../scheduling/stored-schedules/schedule-znodes.ts'
+import { parseRun } from '../scheduling/runs/run-record.ts'
+import { recordedError, type RecordedError } from '../support/recorded-error.ts'
+import type { ScheduledTimes } from '../scheduling/times/scheduled-times.ts'
 import { placeOf, type Place } from './places.ts'
 
 /** A stored schedule whose last run has failed or was interrupted, or that cannot be read. */

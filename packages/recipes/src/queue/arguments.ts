@@ -14,7 +14,7 @@ import {
   isRecord,
   refuseUnknownKeys,
 } from '@conclave/runtime'
-import { checkRules } from '../jobs/runs/run-rules.ts'
+import { checkRules } from '../scheduling/runs/run-rules.ts'
 import type { Destination, Readers } from '../support/encoding/plain-data.ts'
 import { packValue } from '../support/encoding/message-pack.ts'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../support/ownership/attempt.ts'

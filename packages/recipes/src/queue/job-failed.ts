@@ -1,6 +1,6 @@
 /** The errors for a job, and for its hook `onFailed`, that have no attempt left. */
 import { CoordinationError } from '@conclave/core'
-import type { RecordedError } from '../jobs/runs/run-record.ts'
+import type { RecordedError } from '../support/recorded-error.ts'
 
 /** `what` names the queue, and `cause` is the stored error of the last attempt. */
 export function jobFailedError(

@@ -29,7 +29,7 @@ export const endingMutants: readonly Mutant[] = [
     'X301',
     'times that a later one overtakes leave no record',
     {
-      file: 'jobs/schedule/next-step.ts',
+      file: 'scheduling/schedule/next-step.ts',
       from: '{ plannedMs: next.plannedMs }), missed }',
       to: '{ plannedMs: next.plannedMs }) }',
     },
@@ -39,7 +39,7 @@ export const endingMutants: readonly Mutant[] = [
     'X302',
     'skipped times are not reported',
     {
-      file: 'jobs/runs/reports.ts',
+      file: 'scheduling/runs/reports.ts',
       from: "    this.note(isOvertaken ? 'overtaken' : 'skipped', report)\n",
       to: '',
     },

@@ -11,7 +11,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/runs/run-record.ts`,
+        file: `${sources}/scheduling/runs/run-record.ts`,
         from: "(state !== 'failed' && state !== 'interrupted')) return undefined",
         to: "state === 'running') return undefined",
       },
@@ -24,7 +24,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/next-step.ts`,
+        file: `${sources}/scheduling/schedule/next-step.ts`,
         from: 'retryMs > nowMs && requestedMs === undefined',
         to: 'false',
       },
@@ -37,7 +37,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/next-step.ts`,
+        file: `${sources}/scheduling/schedule/next-step.ts`,
         from: 'allowsAnother(rules, stored) ? retryMsOf(stored) : undefined',
         to: 'allowsAnother(rules, stored) && (stored.plannedMs ?? 0) >= (schedule.times.upTo(nowMs) ?? 0) ? retryMsOf(stored) : undefined',
       },
@@ -50,7 +50,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/next-step.ts`,
+        file: `${sources}/scheduling/schedule/next-step.ts`,
         from: 'details.pausedMs !== undefined && requestedMs === undefined',
         to: 'false',
       },
@@ -89,7 +89,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/runs/history.ts`,
+        file: `${sources}/scheduling/runs/history.ts`,
         from: "last.state === 'idle' || history",
         to: "last.state === 'idle' || last.state === 'failed' || history",
       },
@@ -115,7 +115,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/runs/requests.ts`,
+        file: `${sources}/scheduling/runs/requests.ts`,
         from: '{ ...details, pausedMs: undefined, resumedMs }',
         to: '{ ...details, resumedMs }',
       },
@@ -128,7 +128,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/next-step.ts`,
+        file: `${sources}/scheduling/schedule/next-step.ts`,
         from: 'details.pausedMs !== undefined && requestedMs === undefined',
         to: 'details.pausedMs !== undefined',
       },

@@ -52,7 +52,7 @@ export const storedScheduleMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/stored-schedules/schedule-times.ts`,
+        file: `${sources}/scheduling/stored-schedules/schedule-times.ts`,
         from: 'Math.max(record.plannedMs ?? -Infinity,',
         to: "Math.max((record.plannedMs ?? -Infinity) - (record.state === 'done' ? 0 : 1),",
       },
@@ -65,7 +65,7 @@ export const storedScheduleMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/stored-schedules/schedule-member.ts`,
+        file: `${sources}/scheduling/stored-schedules/schedule-member.ts`,
         from: 'concurrency - worker.slots.size)',
         to: 'concurrency)',
       },
@@ -78,7 +78,7 @@ export const storedScheduleMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/stored-schedules/schedule-member.ts`,
+        file: `${sources}/scheduling/stored-schedules/schedule-member.ts`,
         from: 'failure.error) : onChanged(schedule)',
         to: 'failure.error) : undefined',
       },
@@ -91,7 +91,7 @@ export const storedScheduleMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/stored-schedules/schedule-watches.ts`,
+        file: `${sources}/scheduling/stored-schedules/schedule-watches.ts`,
         from: '      await list()\n      for await',
         to: '      for await',
       },
@@ -104,7 +104,7 @@ export const storedScheduleMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/stored-schedules/schedule-times.ts`,
+        file: `${sources}/scheduling/stored-schedules/schedule-times.ts`,
         from: 'retryMsOf(record) !== undefined && isTimingReplaced()',
         to: "record.state === 'interrupted' || isTimingReplaced()",
       },
@@ -117,7 +117,7 @@ export const storedScheduleMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/stored-schedules/schedule-writes.ts`,
+        file: `${sources}/scheduling/stored-schedules/schedule-writes.ts`,
         from: '{ id: schedule.id, sinceMs,',
         to: '{ id: entropy.id(), sinceMs,',
       },
@@ -130,7 +130,7 @@ export const storedScheduleMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/stored-schedules/schedule-runs.ts`,
+        file: `${sources}/scheduling/stored-schedules/schedule-runs.ts`,
         from: 'znode.begin(fields, version,',
         to: 'znode.begin(fields, -1,',
       },
@@ -143,7 +143,7 @@ export const storedScheduleMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/stored-schedules/schedule-sharing.ts`,
+        file: `${sources}/scheduling/stored-schedules/schedule-sharing.ts`,
         from: 'if (hasBacklog && (',
         to: 'if (false && (',
       },

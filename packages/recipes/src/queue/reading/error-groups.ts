@@ -1,6 +1,6 @@
 /** Groups jobs by their errors. Messages often name a job's order or user, so such words do not tell errors apart. */
 import { createHash } from 'node:crypto'
-import type { RecordedError } from '../../jobs/runs/run-record.ts'
+import type { RecordedError } from '../../support/recorded-error.ts'
 import { isRetrying, stateOf, type Job, type JobBatch } from '../format/job-batch.ts'
 import type { JobErrorGroup } from '../types.ts'
 

@@ -1,7 +1,7 @@
 /** Cuts the error of an attempt down to the size that a job can store. */
 import { Buffer } from 'node:buffer'
 import { textPropertyOf } from '@conclave/core/internal'
-import { recordedError, type RecordedError } from '../../jobs/runs/run-record.ts'
+import { recordedError, type RecordedError } from '../../support/recorded-error.ts'
 
 /** An error is stored in its batch, which each claim and end of 31 other jobs writes again. */
 const maxErrorBytes = 2_048

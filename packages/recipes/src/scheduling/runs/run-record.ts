@@ -1,31 +1,15 @@
 /** The stored record of the last run of a job or a `once` call: who ran it, when, and how it ended. */
 import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
-import { messageOf, show, textPropertyOf } from '@conclave/core/internal'
+import { show } from '@conclave/core/internal'
 import type { Ending } from '../../support/ownership/attempt.ts'
+import { recordedError, type RecordedError } from '../../support/recorded-error.ts'
 
 /**
  * The state of a run. `interrupted`: its process ended, or lost its session, before the function finished; or the
  * function ended because its signal aborted.
  */
 export type RunState = 'running' | 'done' | 'failed' | 'interrupted'
-
-/** The error of a function that has failed in some process. */
-export interface RecordedError {
-  /** The name of its class, such as `TypeError`. */
-  readonly name: string
-  /** Its message, cut after 1,000 characters. */
-  readonly message: string
-  /** Its `code`, such as `ECONNREFUSED`, if it has one. A number becomes text. */
-  readonly code?: string
-  /**
-   * Its `cause`, the `errors` of an `AggregateError`, and theirs in turn, the nearest first: at most 5, with messages cut
-   * after 200 characters. Missing if there are none.
-   */
-  readonly causes?: readonly RecordedError[]
-  /** The top of its stack trace, a frame on each line, with shortened paths. Only the error of a queue's job has it. */
-  readonly stack?: string
-}
 
 /** One run of a function. */
 export interface RunRecord {
@@ -88,9 +72,6 @@ export interface StoredRun {
 }
 
 const states: readonly unknown[] = ['idle', 'running', 'done', 'failed', 'interrupted']
-const maxMessageLength = 1_000
-/** With these, the default history of 20 attempts still fits into its 64 KiB. */
-const causeLimits = { count: 5, messageLength: 200, wordLength: 50 }
 
 /** Reads the data of a znode. Throws `BAD_ARGUMENT` if something else wrote it. */
 export function parseRun(data: Uint8Array, path: string): StoredRun {
@@ -116,42 +97,6 @@ export function recordOf(stored: StoredRun): RunRecord | undefined {
     startedAt: new Date(startedMs),
     endedAt: endedMs === undefined ? undefined : new Date(endedMs),
     error,
-  }
-}
-
-/** Returns the parts of an error that other processes can see. Never throws, whatever the function has thrown. */
-export function recordedError(error: unknown): RecordedError {
-  const { count, messageLength, wordLength } = causeLimits
-  // The loop also visits what it adds, and the set ends a cycle.
-  const found = new Set([error])
-  for (const one of found)
-    for (const cause of causesOf(one)) if (found.size <= count) found.add(cause)
-  const causes = [...found].slice(1).map((one) => partsOf(one, wordLength, messageLength))
-  return {
-    ...partsOf(error, maxMessageLength, maxMessageLength),
-    ...(causes.length > 0 && { causes }),
-  }
-}
-
-function partsOf(error: unknown, nameLength: number, messageLength: number): RecordedError {
-  const name = (textPropertyOf(error, 'name') ?? 'Error').slice(0, nameLength)
-  const parts = { name, message: messageOf(error).slice(0, messageLength) }
-  try {
-    const { code } = error as { readonly code?: unknown }
-    if (typeof code !== 'string' && typeof code !== 'number') return parts
-    return { ...parts, code: String(code).slice(0, causeLimits.wordLength) }
-  } catch {
-    return parts
-  }
-}
-
-function causesOf(error: unknown): unknown[] {
-  try {
-    const { cause, errors } = error as Partial<AggregateError>
-    const listed: unknown[] = Array.isArray(errors) ? errors.slice(0, causeLimits.count) : []
-    return [cause, ...listed].filter((one) => one !== undefined && one !== null)
-  } catch {
-    return []
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DueHeap } from '../../../src/jobs/stored-schedules/due-heap.ts'
+import { DueHeap } from '../../../src/scheduling/stored-schedules/due-heap.ts'
 
 test('the first schedule of the heap is the earliest, after any changes', () => {
   const heap = new DueHeap()

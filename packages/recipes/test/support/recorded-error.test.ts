@@ -1,7 +1,7 @@
 /** What the record of a run keeps of its error. */
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
-import { recordedError } from '../../src/jobs/runs/run-record.ts'
+import { recordedError } from '../../src/support/recorded-error.ts'
 import { memberOf } from '../members-of.ts'
 
 test('a plain error has only its name and message', () => {

@@ -1,9 +1,12 @@
 /** Compares the times of schedules with a model that walks minute by minute through the changes of a zone's clocks. */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { scheduleStart } from '../../../src/jobs/schedule/next-step.ts'
-import { nextRun, type Missed } from '../../../src/jobs/times/next-run.ts'
-import { scheduledTimes, type ScheduledTimes } from '../../../src/jobs/times/scheduled-times.ts'
+import { scheduleStart } from '../../../src/scheduling/schedule/next-step.ts'
+import { nextRun, type Missed } from '../../../src/scheduling/times/next-run.ts'
+import {
+  scheduledTimes,
+  type ScheduledTimes,
+} from '../../../src/scheduling/times/scheduled-times.ts'
 
 const minuteMs = 60_000
 const hourMs = 3_600_000

@@ -1,7 +1,7 @@
 /** Dates and time zones as people write them are read right, or refused. */
 import { ensemble } from 'conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { schedulePath } from '../../../src/jobs/stored-schedules/schedule-znodes.ts'
+import { schedulePath } from '../../../src/scheduling/stored-schedules/schedule-znodes.ts'
 import { memberOf } from '../../members-of.ts'
 
 const berlin = { timeZone: 'Europe/Berlin' }
