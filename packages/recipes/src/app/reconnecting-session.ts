@@ -162,10 +162,6 @@ export class ReconnectingSession {
     return this.#openingError
   }
 
-  get commonVersion(): number | undefined {
-    return this.#latestSession?.commonVersion
-  }
-
   get storageTrouble(): StorageTrouble | undefined {
     return this.#latestSession?.storageTrouble
   }

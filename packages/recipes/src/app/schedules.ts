@@ -139,7 +139,6 @@ export function beginSchedules<Data>(
       const [copy, exactData] = jsonFields(data, {
         ...dataLimit,
         what: `the data of the schedule ${key}`,
-        readers: reconnecting,
       })
       // A run that sets its own schedule again keeps its retries.
       const isOwn = reconnecting.mayBeCalledBy(what, runName(name, key))

@@ -49,7 +49,6 @@ export class DirectChannels<T = unknown> {
       what: `a message of ${this.#name}`,
       maxBytes: maxMessageBytes + headerBytes,
       remedy: 'split it, or store it elsewhere and publish its key',
-      readers: router.readers,
     }
     this.#scope = `${childPath(router.appPath, encodeName(name, 'the channels'))}\0`
   }

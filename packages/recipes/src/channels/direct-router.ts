@@ -12,7 +12,6 @@ import { CallTimeouts, type PendingCall } from '../support/calls/call-timeouts.t
 import type { Sessions } from '../support/calls/sessions.ts'
 import { stillStarting } from '../support/calls/wait-timeout.ts'
 import type { Waited } from '../support/calls/wait-timeout.ts'
-import type { Readers } from '../support/encoding/plain-data.ts'
 import { withNote } from '../support/clock.ts'
 import { unpackValue } from '../support/encoding/message-pack.ts'
 import { isEnding } from '../support/error-codes.ts'
@@ -31,7 +30,7 @@ const defaultTimeoutMs = 10_000
 /** The app, as the router uses it. */
 export interface DirectRouterHost
   extends
-    Pick<Sessions, 'clock' | 'closing' | 'drained' | 'interruptions' | 'commonVersion'>,
+    Pick<Sessions, 'clock' | 'closing' | 'drained' | 'interruptions'>,
     Partial<Pick<Sessions, 'writing' | 'isStarting'>> {
   readonly onError: (error: unknown, work: string) => void
   lastMessages?: Promise<void> | undefined
@@ -46,7 +45,6 @@ export function requireRelay<T>(relay: T | undefined, what: string): T {
 
 export class DirectRouter {
   readonly appPath: string
-  readonly readers: Readers
   readonly #host: DirectRouterHost
   readonly #line: RelayLine
   readonly #budget: BacklogBudget
@@ -67,7 +65,7 @@ export class DirectRouter {
 
   constructor(host: DirectRouterHost, relay: RelayPlace) {
     this.appPath = relay.appPath
-    this.readers = this.#host = host
+    this.#host = host
     this.#budget = new BacklogBudget((name) => {
       const message = `a slow listener of ${name} has lost messages: more than ${maxQueuedBytes} bytes waited for the listeners of this app; make it faster`
       host.onError(new CoordinationError('LIMIT_EXCEEDED', message), name)

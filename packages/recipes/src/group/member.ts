@@ -4,7 +4,6 @@ import type { ReadResult, Zxid } from '@conclave/core'
 import { protocolVersion } from '@conclave/core/internal'
 import { badOption, checkOptions } from '@conclave/runtime'
 import { decodeJson, jsonFields } from '../support/encoding/json-text.ts'
-import type { Readers } from '../support/encoding/plain-data.ts'
 
 /** What a member tells the others about itself. */
 export interface MemberDetails {
@@ -50,7 +49,7 @@ export function checkWeight(weight: unknown): number {
 }
 
 /** Returns the data of a member's znode. Throws `BAD_OPTION` for invalid details, and like `encodeJson` for their `data`. */
-export function encodeMember(details: MemberDetails, readers?: Readers): string {
+export function encodeMember(details: MemberDetails): string {
   checkOptions(details, keys, 'a member')
   const { name, address, version, weight = 1 } = details
   for (const [key, value] of Object.entries({ name, address, version })) {
@@ -58,7 +57,7 @@ export function encodeMember(details: MemberDetails, readers?: Readers): string 
       throw badOption(key, value, 'expected a string, or leave it out')
     }
   }
-  const [data, exactData] = jsonFields(details.data, { ...dataDestination, readers })
+  const [data, exactData] = jsonFields(details.data, dataDestination)
   return JSON.stringify({
     name,
     address,

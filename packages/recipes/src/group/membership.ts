@@ -37,7 +37,7 @@ export class Membership implements AsyncDisposable {
   /** @internal Creates the znode. */
   async begin(details: MemberDetails): Promise<void> {
     const { session } = this.#dependencies
-    const data = encodeMember(details, this.#dependencies.session)
+    const data = encodeMember(details)
     await retry(this.#dependencies, async () => {
       try {
         const { stat } = await session.create(this.path, data, { mode: 'ephemeral', parents: true })
@@ -51,7 +51,7 @@ export class Membership implements AsyncDisposable {
 
   /** Replaces what the others know about this member. Rejects with `NO_NODE` after `leave()`. */
   async update(details: MemberDetails): Promise<void> {
-    const data = encodeMember(details, this.#dependencies.session)
+    const data = encodeMember(details)
     await retry(this.#dependencies, async () => {
       await this.#dependencies.session.set(this.path, data)
     })

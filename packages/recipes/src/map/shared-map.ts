@@ -432,7 +432,6 @@ export class SharedMap<T = unknown> {
       what: `the value for ${this.#name}`,
       maxBytes: maxValueBytes,
       remedy: 'keep large data elsewhere',
-      readers: this.#tables.context.sessions,
     }
     if (value === undefined) {
       throw new CoordinationError('BAD_ARGUMENT', `${to.what} is undefined: delete the key instead`)

@@ -68,7 +68,7 @@ export class CheckpointZnode {
     if (checkpoint === undefined) {
       throw new CoordinationError('BAD_ARGUMENT', `${what} is undefined: pass a value, or null`)
     }
-    this.#newest = encodeJson(checkpoint, { ...limit, what, readers: this.#dependencies.session })
+    this.#newest = encodeJson(checkpoint, { ...limit, what })
     if (this.#waiting === undefined) {
       this.#waiting = this.#written.then(() => {
         this.#waiting = undefined

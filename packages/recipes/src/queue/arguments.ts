@@ -15,7 +15,7 @@ import {
   refuseUnknownKeys,
 } from '@conclave/runtime'
 import { checkRules } from '../scheduling/runs/run-rules.ts'
-import type { Destination, Readers } from '../support/encoding/plain-data.ts'
+import type { Destination } from '../support/encoding/plain-data.ts'
 import { packValue } from '../support/encoding/message-pack.ts'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../support/ownership/attempt.ts'
 import { jobMark, optionBeside, runMark } from '../support/ownership/owner-fields.ts'
@@ -84,12 +84,11 @@ export interface WorkerRules extends TimeLimits {
 }
 
 /** Describes a job's data or result for the encoder. */
-export function destinationOf(what: string, readers: Readers): Destination {
+export function destinationOf(what: string): Destination {
   return {
     what,
     maxBytes: maxValueBytes,
     remedy: 'store it elsewhere, and pass a reference',
-    readers,
   }
 }
 

@@ -18,7 +18,7 @@ import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 export const reservedExpiryMs = 0
 /** A sweep spares a reservation for this long after its last renewal, because even an overdue load may fill it. */
 const sparedMs = 60_000
-const destination = { what: 'a reservation', maxBytes: Infinity, remedy: '', readers: undefined }
+const destination = { what: 'a reservation', maxBytes: Infinity, remedy: '' }
 
 export interface Reservation {
   readonly token: string

@@ -3,7 +3,7 @@
  * reader skip an undecodable message without losing the rest.
  */
 import { unpackValue } from '../support/encoding/message-pack.ts'
-import type { Destination, Readers } from '../support/encoding/plain-data.ts'
+import type { Destination } from '../support/encoding/plain-data.ts'
 import { maxMessageBytes } from './limits.ts'
 
 const format = 1
@@ -12,9 +12,9 @@ const headerBytes = 1 + batchIdLength
 const lengthBytes = 4
 
 /** Describes the messages of a topic for `packView`. */
-export function destinationOf(path: string, readers: Readers): Destination {
+export function destinationOf(path: string): Destination {
   const remedy = 'store it elsewhere, and publish its key'
-  return { what: `a message for topic ${path}`, maxBytes: maxMessageBytes, remedy, readers }
+  return { what: `a message for topic ${path}`, maxBytes: maxMessageBytes, remedy }
 }
 
 /** Returns the room that a message takes in a batch. */

@@ -67,7 +67,7 @@ export class Topic<T = unknown> {
     }
     this.path = path
     this.#topics = topics
-    this.destination = destinationOf(path, topics.sessions)
+    this.destination = destinationOf(path)
     this.#retention = options === undefined ? undefined : retentionOf(options)
   }
 

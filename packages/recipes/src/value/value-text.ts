@@ -39,7 +39,7 @@ export class ValueText<T> {
     this.#format = format
     this.#writesStringsAsIs = parse !== undefined
     const remedy = 'split it into several values, or keep it elsewhere and share its address'
-    this.#destination = { what: 'the new value', maxBytes, remedy, readers: undefined }
+    this.#destination = { what: 'the new value', maxBytes, remedy }
   }
 
   /** Returns the value of a text. Throws if it is not valid. */

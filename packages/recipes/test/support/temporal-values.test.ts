@@ -2,10 +2,10 @@
 import { runInNewContext } from 'node:vm'
 import * as fc from 'fast-check'
 import { Packr } from 'msgpackr/index-no-eval'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { packValue, unpackValue } from '../../src/support/encoding/message-pack.ts'
 
-const to = { what: 'the value', maxBytes: 100_000, remedy: '', readers: undefined }
+const to = { what: 'the value', maxBytes: 100_000, remedy: '' }
 const back = (value: unknown): unknown => unpackValue(packValue(value, to))
 
 /** Replaces each value of Temporal by all that tells it from another. */
@@ -91,6 +91,22 @@ test('an object that only has the tag of such a class is refused, because no rea
   }) as object
 
   expect(() => packValue({ at }, to)).toThrow('its field at cannot be read')
+})
+
+test('a build of Node without Temporal says what it lacks', () => {
+  const bytes = packValue({ at: Temporal.PlainTime.from('12:00') }, to)
+  const builtIn = Object.getOwnPropertyDescriptor(globalThis, 'Temporal')!
+  Reflect.deleteProperty(globalThis, 'Temporal')
+  onTestFinished(() => void Object.defineProperty(globalThis, 'Temporal', builtIn))
+
+  expect(() => unpackValue(bytes)).toThrow(
+    expect.objectContaining({
+      code: 'UNIMPLEMENTED',
+      message: expect.stringContaining(
+        'PlainTime, but this build of Node has no Temporal',
+      ) as string,
+    }),
+  )
 })
 
 test('a subclass of a built-in class is stored only by a toJSON of its own', () => {

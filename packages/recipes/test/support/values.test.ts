@@ -252,19 +252,11 @@ describe.each(Object.entries({ ...roundTrips, ...otherRoundTrips }))('%s', (reci
 
   if (recipe === 'value') return
 
-  test('keeps a value of Temporal, but refuses it beside a replica of 0.12.0', async () => {
+  test('keeps a value of Temporal', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)
     const { at } = (await roundTrip({ at: instant }, 'a', app, group)) as { readonly at: unknown }
     expect(at instanceof Temporal.Instant && at.equals(instant)).toBe(true)
-
-    Object.defineProperty(await app.session(), 'commonVersion', { value: 11 })
-    await expect(roundTrip({ at: instant }, 'b', app, group)).rejects.toMatchObject({
-      code: 'BAD_ARGUMENT',
-      message: expect.stringContaining(
-        'its field at is a Temporal.Instant, which a replica of 0.12.0',
-      ) as string,
-    })
   })
 })
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { packLists, packNumber, unpackLists, unpackNumber } from '@conclave/core/internal'
 import { packValue, unpackValue } from '../../src/support/encoding/message-pack.ts'
 
-const to = { what: 'a value', maxBytes: Infinity, remedy: '', readers: undefined }
+const to = { what: 'a value', maxBytes: Infinity, remedy: '' }
 const edges = [5, 7, 8, 15, 16, 31, 32].flatMap((bits) =>
   [-1, 0, 1].flatMap((step) => [2 ** bits + step, step - 2 ** bits]),
 )

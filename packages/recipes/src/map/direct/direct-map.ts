@@ -9,7 +9,6 @@ import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
 import { badOption, checkOptions } from '@conclave/runtime'
 import { isInOutage, type StorageWitness } from '../../support/calls/storage-outage.ts'
 import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
-import type { Readers } from '../../support/encoding/plain-data.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { checkKey } from '../../table/layout.ts'
 import { capacityOf, type Tables } from '../../table/table.ts'
@@ -59,7 +58,7 @@ export class DirectMap<T = unknown> {
   readonly #name: string
   readonly #maxBytes: number
   readonly #index: SharedMap<string>
-  readonly #witness: StorageWitness & Readers
+  readonly #witness: StorageWitness
   readonly #deleting: Deleting = {
     delete: (key, call) => this.#delete(key, call),
     clear: (call) => this.#clear(call),
@@ -370,7 +369,6 @@ export class DirectMap<T = unknown> {
       what,
       maxBytes: maxValueBytes,
       remedy,
-      readers: this.#witness,
     })
     const size = sizeOf(key, bytes)
     if (size <= this.#maxBytes) return bytes

@@ -24,7 +24,6 @@ const destination = {
   what: `a message of ${name}`,
   maxBytes: Infinity,
   remedy: '',
-  readers: undefined,
 }
 
 /** The app, as its direct maps use it. */

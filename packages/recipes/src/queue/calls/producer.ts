@@ -51,7 +51,7 @@ export class Producer {
     this.#link = link
     this.#what = link.state.what
     this.#adding = `add() of ${this.#what}`
-    this.#destination = destinationOf(`the data for ${this.#what}`, link.state.host.sessions)
+    this.#destination = destinationOf(`the data for ${this.#what}`)
   }
 
   async add(

@@ -391,7 +391,7 @@ export class OnceRun<T> {
     const stored = endedRecord(run.stored, ending, runner.clock.now())
     const ended =
       ending.state === 'done'
-        ? this.#success(ending.value, stored, session)
+        ? this.#success(ending.value, stored)
         : { stored, outcome: this.#failure(run, ending) }
     const isFinal =
       ending.state === 'done' || (ending.state === 'failed' && this.#call.failed === 'keep')
@@ -466,14 +466,10 @@ export class OnceRun<T> {
   }
 
   /** A result that cannot be stored still ends the run. Only this caller gets the error, and later ones `undefined`. */
-  #success(value: T, stored: StoredRun, readers: Session): Pick<Unstored<T>, 'stored' | 'outcome'> {
+  #success(value: T, stored: StoredRun): Pick<Unstored<T>, 'stored' | 'outcome'> {
     try {
       // The limit counts characters.
-      const [result, exactResult] = jsonFields(
-        value,
-        { ...resultLimit, readers },
-        (text) => text.length,
-      )
+      const [result, exactResult] = jsonFields(value, resultLimit, (text) => text.length)
       const outcome = { value: decodeJson(result, exactResult) as T }
       return { stored: { ...stored, result, exactResult }, outcome }
     } catch (cause) {

@@ -22,7 +22,7 @@ import { pendingWritesOf, type PendingWrites } from './pending-writes.ts'
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
 
 /** A provider of successive sessions. Each app has one. */
-export interface Sessions extends StorageWitness, Pick<Session, 'commonVersion'> {
+export interface Sessions extends StorageWitness {
   /** Set for an app. */
   readonly interruptions?: CloseInterruptions
   /** Set for an app. */
@@ -128,10 +128,6 @@ class OneSession implements Sessions {
     this.pendingWrites = pendingWritesOf(session)
     this.clock = clock
     this.entropy = entropy
-  }
-
-  get commonVersion(): number | undefined {
-    return this.#session.commonVersion
   }
 
   get storageTrouble(): StorageTrouble | undefined {

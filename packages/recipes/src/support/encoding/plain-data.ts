@@ -7,24 +7,16 @@
  *
  * Invariant: the work is bounded by the size limit, whatever the value is.
  */
-import { CoordinationError, type Session } from '@conclave/core'
+import { CoordinationError } from '@conclave/core'
 import { isBytes, messageOf, show } from '@conclave/core/internal'
 import { classOf } from '@conclave/runtime'
 import { hiddenGetterOf } from './hidden-state.ts'
-import {
-  isTemporalTag,
-  markTemporal,
-  temporalVersion,
-  type TemporalMark,
-} from './temporal-values.ts'
+import { isTemporalTag, markTemporal, type TemporalMark } from './temporal-values.ts'
 
 /** Far less than the call stack allows, in any reader. */
 const maxDepth = 1_000
 const maxShownKeys = 12
 const usualRemedy = 'use objects, arrays, strings, numbers, booleans, dates and bytes'
-
-/** A session, or a provider of sessions, which knows how old the readers of a value can be. */
-export type Readers = Pick<Session, 'commonVersion'>
 
 /** Where a value goes. */
 export interface Destination {
@@ -33,8 +25,6 @@ export interface Destination {
   readonly maxBytes: number
   /** What to do about a value that is too large. */
   readonly remedy: string
-  /** `undefined` if the encoded value is only checked, or is no user's. */
-  readonly readers: Readers | undefined
   /** The number of keys at the start of a path that belong to a recipe's wrapper, and that errors omit. Default: 0. */
   readonly wrapperDepth?: number
 }
@@ -100,7 +90,6 @@ class Walk implements PlainData {
   fragileTexts: string[] | undefined
   temporals: TemporalMark[] | undefined
   maxFieldCount = 0
-  readonly #readers: Readers | undefined
   readonly #onBeyondJson: OnBeyondJson | undefined
   readonly #path: (string | number)[] = []
   /** The objects along `#path`. */
@@ -112,7 +101,6 @@ class Walk implements PlainData {
 
   constructor(value: unknown, to: Destination, onBeyondJson: OnBeyondJson | undefined) {
     this.#onBeyondJson = onBeyondJson
-    this.#readers = to.readers
     this.#leftBytes = to.maxBytes
     try {
       const data = this.#value(value, false)
@@ -197,12 +185,6 @@ class Walk implements PlainData {
   }
 
   #temporal(value: object, tag: string): unknown {
-    if ((this.#readers?.commonVersion ?? temporalVersion) < temporalVersion) {
-      throw new Refusal(
-        `is a ${tag}, which a replica of 0.12.0 would read as a string`,
-        'upgrade all replicas first, or store a string',
-      )
-    }
     const [text, mark] = markTemporal(this.#beyondJson(value), tag, this.#stringCount)
     this.temporals ??= []
     this.temporals.push(mark)

@@ -1,10 +1,8 @@
 /**
  * Stores the values of Temporal. Each is a string in the data, as in JSON, and a *mark* beside the data tells its class. So
- * a reader that knows no marks, such as 0.12.0 after a rollback, still reads the value, with strings in their places.
+ * any reader of MessagePack still reads the value, with strings in their places.
  */
-
-/** The first version of the peers' protocol whose apps read the marks. */
-export const temporalVersion = 12
+import { CoordinationError } from '@conclave/core'
 
 /** A mark stores the index of its class, so only append to this list. */
 const classNames = [
@@ -82,6 +80,7 @@ function exactOf(value: object, tag: string, text: string): Source {
   if (tag === 'Temporal.ZonedDateTime')
     return text.replace(/[+-]\d\d:\d\d(?=\[)/, (value as Temporal.ZonedDateTime).offset)
   if (tag !== 'Temporal.Duration') return text
+  checkTemporal('Duration')
   // The string turns 1,500 milliseconds into 1.5 seconds.
   const [duration, parsed] = [value as Temporal.Duration, Temporal.Duration.from(text)]
   if (durationUnits.every((unit) => duration[unit] === parsed[unit])) return text
@@ -94,9 +93,17 @@ function restore(text: string, [, classIndex, exact = text]: TemporalMark): unkn
   const name = classNames[classIndex]
   // A later release has written it.
   if (name === undefined) return text
+  checkTemporal(name)
   if (name === 'Duration') return Temporal.Duration.from(exact)
   // The instant stays, even if the rules of its zone have changed since.
   if (name === 'ZonedDateTime')
     return Temporal.ZonedDateTime.from(exact as string, { offset: 'use' })
   return Temporal[name].from(text)
+}
+
+/** Some builds of Node lack Temporal. */
+function checkTemporal(className: string): void {
+  if ('Temporal' in globalThis) return
+  const message = `the value has a Temporal.${className}, but this build of Node has no Temporal: use a build that has it, or set globalThis.Temporal to a polyfill`
+  throw new CoordinationError('UNIMPLEMENTED', message)
 }
