@@ -14,7 +14,7 @@ import {
   isRecord,
   refuseUnknownKeys,
 } from '@conclave/runtime'
-import { checkRules } from '../scheduling/runs/run-rules.ts'
+import { checkBackoff } from '../support/retry-rules.ts'
 import type { Destination } from '../support/encoding/plain-data.ts'
 import { packValue } from '../support/encoding/message-pack.ts'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../support/ownership/attempt.ts'
@@ -232,14 +232,9 @@ export function checkRetry(retry: QueueRetryOptions): RetryRules {
   refuseBullMqOptions(retry, 'retry.')
   refuseUnknownKeys(retry, ['attempts', 'crashes', 'backoffMs', 'maxBackoffMs'], 'retry.')
   const { crashes, ...throws } = retry
-  const { attempts, backoffMs, maxBackoffMs } = checkRules({ retry: throws })
-  if (crashes === undefined) return { attempts, backoffMs, maxBackoffMs }
-  return {
-    attempts,
-    backoffMs,
-    maxBackoffMs,
-    crashes: integerOption(crashes, 'retry.crashes', bounds.crashes),
-  }
+  const rules = checkBackoff(throws)
+  if (crashes === undefined) return rules
+  return { ...rules, crashes: integerOption(crashes, 'retry.crashes', bounds.crashes) }
 }
 
 /** An id, a key or a group can be personal data, so no error shows one. */

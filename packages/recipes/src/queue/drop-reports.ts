@@ -2,7 +2,8 @@
 import { warn } from '@conclave/runtime'
 import { after, link } from '../support/abort-signals.ts'
 import { unbound } from '../support/calls/binding.ts'
-import { idOf, isHistory, stateOf, type JobRecord } from './format/job-batch.ts'
+import { idOf, type JobRecord } from './format/job-batch.ts'
+import { isHistory, stateOf } from './life/phase.ts'
 import type { QueueState } from './queue-state.ts'
 
 /** After a warning, further drops of failed jobs are summed up for a minute. A full history drops jobs all the time. */

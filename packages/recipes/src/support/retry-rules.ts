@@ -15,7 +15,7 @@ export interface RetryOptions {
 }
 
 /** `RetryOptions` with their defaults. */
-export interface RetryRules {
+export interface BackoffRules {
   readonly attempts: number
   readonly backoffMs: number
   readonly maxBackoffMs: number
@@ -25,7 +25,7 @@ const attemptBounds = { min: 1, max: 1_000, what: 'the number of attempts in all
 const hourMs = 3_600_000
 
 /** Checks the option. Throws `BAD_OPTION`. */
-export function checkRetry(retry: RetryOptions): RetryRules {
+export function checkBackoff(retry: RetryOptions): BackoffRules {
   if (typeof retry !== 'object') {
     throw badOption('retry', retry, 'expected an object such as { attempts: 3 }')
   }
@@ -39,7 +39,8 @@ export function checkRetry(retry: RetryOptions): RetryRules {
   }
 }
 
-/** Returns the time between the attempt with this number and the next. */
-export function backoffMsAfter(attempt: number, rules: Omit<RetryRules, 'attempts'>): number {
-  return Math.min(rules.backoffMs * 2 ** (attempt - 1), rules.maxBackoffMs)
+/** Returns the time between the attempt with this number and the next. A random `jitter` from 0 to 1 adds up to a tenth. */
+export function backoffMsAfter(attempt: number, rules: BackoffRules, jitter = 0): number {
+  const ms = rules.backoffMs * 2 ** (attempt - 1) * (1 + jitter / 10)
+  return Math.min(Math.round(ms), rules.maxBackoffMs)
 }

@@ -149,7 +149,7 @@ test('a retry finds data that has moved since it read the batch', async () => {
     }
     return find(path, options)
   })
-  const reading = read(session, layout, { ids: [id], batches: [], retriedIds: [id] })
+  const reading = read(session, layout, { ids: [id], batches: [], retriedIds: [id], records: [] })
   await group.advance(11_000)
   expect(wasDelayed).toBe(true)
   expect((await reading).data.get(id)).toHaveLength(200)

@@ -83,6 +83,21 @@ test('a queue of format 1 is read, and its jobs continue', async () => {
   expect(await queue.counts()).toMatchObject({ failed: 1, done: 0, running: 0, maxBytes: 9_000 })
 })
 
+test.each(['add', 'pause', 'remove'] as const)(
+  '%s() raises format 1, but no read does',
+  async (call) => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const [queue, session] = [app.queue('q'), await app.session()]
+    const rootText = async () => new TextDecoder().decode((await session.get(root)).data)
+    await createInFormat1(app)
+    await Promise.all([queue.counts(), queue.list(), queue.get('a')])
+    expect(await rootText()).toContain('"format":1')
+    await (call === 'pause' ? queue.pause() : queue[call]('a'))
+    expect(await rootText()).toContain('"format":2')
+  },
+)
+
 test('a compacted batch of format 1 is read, and its job can be retried', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)

@@ -5,7 +5,7 @@ import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { laneOf, windowName } from '../../src/queue/format/lanes.ts'
 import { hang, memberOf } from '../members-of.ts'
-import { createInFormat1, layout, memberOn, none, range } from './helpers.ts'
+import { layout, memberOn, none, range } from './helpers.ts'
 
 const rate = { limit: 2, windowMs: 1_000 }
 
@@ -174,7 +174,7 @@ describe('perGroup', () => {
     ])
   })
 
-  test('holds back a suspect, and a worker runs one suspect at a time', async () => {
+  test('holds back a quarantined job, and a worker runs one such job at a time', async () => {
     await using kit = await ensemble({ peers: 1 })
     const { app } = await memberOf(kit)
     const queue = app.queue<string>('q', { perGroup: { maxRunning: 1 } })
@@ -220,24 +220,6 @@ describe('perGroup', () => {
       [6, 0],
     ])
     expect(String(old.errors[0])).toMatch(/perGroup .* is { maxRunning: 1, rate: false } in this/)
-  })
-
-  test('raises a queue of format 1, whose groups take turns without that', async () => {
-    await using kit = await ensemble({ peers: 1 })
-    const { app } = await memberOf(kit)
-    await createInFormat1(app)
-    const session = await app.session()
-    const rootText = async () => new TextDecoder().decode((await session.get(layout.root)).data)
-    await app.queue<string>('q').addAll(jobsOf('aaab'))
-    let order = ''
-    const worker = app.queue<string>('q').work(({ data }) => (order += data))
-    await kit.advance(100)
-    await worker.stop()
-    expect(order.slice(0, 2)).toContain('b')
-    expect(await rootText()).toContain('"format":1')
-    expect(await session.children(layout.jobs)).toHaveLength(64)
-    await (await queueOf(kit, { perGroup: { maxRunning: 1 } })).add('a')
-    expect(await rootText()).toMatch(/"format":2.*"perGroup":{"maxRunning":1}/)
   })
 
   test('reports a job that awaits another of its full group', async () => {

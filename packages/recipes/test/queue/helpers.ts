@@ -1,7 +1,7 @@
 import { join, type App } from 'conclave/recipes'
 import type { TestEnsemble } from 'conclave/testing'
 import { onTestFinished } from 'vitest'
-import { QueueLayout } from '../../src/queue/format/layout.ts'
+import { bucketsOf, QueueLayout } from '../../src/queue/format/layout.ts'
 import type { Member } from '../members-of.ts'
 
 export const layout = new QueueLayout('/shop/queues/q')
@@ -34,14 +34,14 @@ export function warningsOf(code: string): () => Promise<string[]> {
   return () => new Promise((resolve) => setImmediate(resolve, messages))
 }
 
-/** Creates the queue `q` as 0.12.0 did. */
+/** Creates the queue `q` in format 1, which has all buckets. */
 export async function createInFormat1(app: App): Promise<void> {
   const session = await app.session()
   await session.create(layout.root, '{"format":1,"maxBytes":67108864,"isPaused":false}', {
     parents: true,
   })
   const txn = session.txn()
-  for (const path of layout.skeleton(1)) txn.create(path)
+  for (const path of [...layout.skeleton(), ...layout.folders.flatMap(bucketsOf)]) txn.create(path)
   await txn.commit()
 }
 

@@ -2,7 +2,8 @@
 import type { App, QueueJob } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
-import { formatBatch, keepFailedMs } from '../../src/queue/format/job-batch.ts'
+import { formatBatch } from '../../src/queue/format/job-batch.ts'
+import { keepFailedMs } from '../../src/queue/life/retention.ts'
 import { hang, memberOf } from '../members-of.ts'
 import { createInFormat1, layout, memberOn, none, numbered, range, warningsOf } from './helpers.ts'
 

@@ -3,9 +3,8 @@ import { Buffer } from 'node:buffer'
 import type { QueueJob } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test, vi } from 'vitest'
-import { parseSettings } from '../../src/queue/format/settings.ts'
 import { hang, memberOf, serve } from '../members-of.ts'
-import { createInFormat1, entriesOf, layout, memberOn, none, numbered, range } from './helpers.ts'
+import { entriesOf, layout, memberOn, none, numbered, range } from './helpers.ts'
 
 const dayMs = 86_400_000
 
@@ -158,25 +157,6 @@ test('a queue that is full of steps saves results and takes awaited signals, and
   expect(await queue.signal('j0', 'go')).toBe(true)
   await group.advance(31_000)
   expect(begun).toEqual([0, 1, 2])
-})
-
-test('steps and signals wait for the last process of 0.12.0, and then raise the format', async () => {
-  await using group = await ensemble({ peers: 1 })
-  const { app, errors } = await memberOf(group)
-  const [queue, session] = [app.queue('q'), await app.session()]
-  const format = async () =>
-    parseSettings((await session.get(layout.root)).data, layout.root).format
-  await createInFormat1(app)
-  const old = await session.create('/shop/members/old', '{}', { mode: 'ephemeral' })
-  let runCount = 0
-  queue.work((job) => job.step('a', () => (runCount += 1)))
-  await queue.add(1, { id: 'a' })
-  await group.advance(70_000)
-  await expect(queue.signal('a', 'paid')).rejects.toMatchObject({ code: 'UNIMPLEMENTED' })
-  expect([runCount, await format(), errors.length]).toEqual([0, 1, 1])
-  await session.delete(old.path)
-  await group.advance(31_000)
-  expect([runCount, await format()]).toEqual([1, 2])
 })
 
 test('a stored log is read, and a sleep that was over stays over if the clock is set back', async () => {

@@ -57,7 +57,6 @@ function begin(run: Run): Workload {
         drained.abort()
       }
       addingCount += 1
-      await markAsCurrent(member)
       await Promise.all([use(), keepRunning(shared, member, clock, drained.signal)])
     },
     onDisaster: (step) => {
@@ -83,17 +82,6 @@ function worldOf(run: Run, { random, quiet }: Member): World {
   const model = new QueueModel(run, rules)
   const [workflows, database] = [new Workflows(run), new Database()]
   return { run, rules, model, workflows, database, processes: new Map(), tamed: taming.signal }
-}
-
-/** Records that the app has no process of 0.12.0. A fault during the first joins would leave that in doubt, and the queue in format 1. */
-function markAsCurrent(member: Member): Promise<void> {
-  return eachSession(member, async (session) => {
-    for (const [path, data] of [
-      ['/app', ''],
-      ['/app/queues', 'current'],
-    ] as const)
-      if ((await session.exists(path)) === undefined) await session.create(path, data)
-  })
 }
 
 /** Starts one process of the member after the other, until the queue has drained. */

@@ -51,7 +51,7 @@ export async function openQueue(
     changeSeen: async (method, job, limits) =>
       link.submit(
         `${method}() of ${link.state.what}`,
-        ifStill(job, method === 'retry' ? retryJob : removeJob),
+        ifStill(job, method === 'retry' ? retryJob(job.id) : removeJob(job.id)),
         limits,
       ),
   }

@@ -3,10 +3,10 @@ import { CoordinationError } from '@conclave/core'
 import { unpackValue } from '../../support/encoding/message-pack.ts'
 import { endWatch } from '../../support/ownership/ownership.ts'
 import { formatPlace, type JobPlace } from '../format/layout.ts'
-import { isFinished } from '../format/job-batch.ts'
 import { jobFailedError } from '../job-failed.ts'
-import type { PlacedJob } from '../writing/changes.ts'
+import { isFinished } from '../life/phase.ts'
 import { jobIn, locateJob, type LocatedJob, type Reading } from '../reading/jobs.ts'
+import type { PlacedJob } from '../writing/changes.ts'
 
 /** Follows the job, and then those that replace it. `what` names the queue, and `onRead` gets the size of the result. */
 export async function resultOf(

@@ -49,10 +49,9 @@ export class QueueLayout {
     this.clock = `${root}/clock`
   }
 
-  /** Returns the znodes below the root of a new queue, parents first. From format 2 on, writers create the buckets. */
-  skeleton(format: number): string[] {
-    const buckets = format === 1 ? this.folders.flatMap(bucketsOf) : []
-    return [this.workers, this.writers, this.usage, this.clock, ...this.folders, ...buckets]
+  /** Returns the znodes below the root of a new queue, parents first. Writers create the buckets. */
+  skeleton(): string[] {
+    return [this.workers, this.writers, this.usage, this.clock, ...this.folders]
   }
 
   batch(name: string): string {

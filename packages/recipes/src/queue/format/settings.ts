@@ -3,7 +3,7 @@
  * settings that have changed.
  */
 import type { ReadResult } from '@conclave/core'
-import { parseStored } from './stored-json.ts'
+import { latestFormat, parseStored } from './stored-json.ts'
 
 /** How many jobs of a queue may start, in all processes together. */
 export interface QueueRate {
@@ -73,11 +73,9 @@ export interface Settings extends Limits {
 }
 
 export const limitKeys = ['maxBytes', 'maxRunning', 'rate', 'perGroup', 'keep'] as const
-/** The options that need format 2, unless they are `false`. */
-const laterKeys = ['perGroup', 'keep'] as const
 
 export const defaultSettings: Settings = {
-  format: 1,
+  format: latestFormat,
   maxBytes: 64 * 1024 * 1024,
   maxRunning: Infinity,
   rate: false,
@@ -121,17 +119,6 @@ export function withOptions(stored: Settings, options: QueueLimits, isWorker: bo
     settings = { ...settings, [option]: value, lifted: lifted.sort() }
   }
   return settings
-}
-
-/** Returns the names of the options that format 1 cannot hold. */
-export function laterOptionsOf(options: QueueLimits): string[] {
-  return laterKeys.filter((option) => typeof options[option] === 'object')
-}
-
-/** Returns the options that format 1 can hold. */
-export function forFormat1(options: QueueLimits): QueueLimits {
-  const later = laterOptionsOf(options)
-  return Object.fromEntries(Object.entries(options).filter(([option]) => !later.includes(option)))
 }
 
 /** Throws like `parseStored`. */

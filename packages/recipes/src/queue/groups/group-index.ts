@@ -6,11 +6,12 @@
  */
 import { TransientMap, TransientSet } from '@conclave/core/internal'
 import { Heap, inItems, type Positioned } from '../../support/heap.ts'
-import { dueMsOf, isClaimed, type Job, type JobBatch } from '../format/job-batch.ts'
+import type { Job, JobBatch } from '../format/job-batch.ts'
 import { laneOf } from '../format/lanes.ts'
 import { groupRateOf, type QueueGroupLimits } from '../format/settings.ts'
 import { nextRoomMs, rateRoomOf } from '../format/usage.ts'
-import { isSuspect } from '../transitions.ts'
+import { isQuarantined } from '../life/attempts.ts'
+import { dueMsOf, isClaimed } from '../life/phase.ts'
 import { LaneIndex } from './lane-index.ts'
 import { choose, goesBefore, stealing, type OwnedRival, type Rival } from './turns.ts'
 
@@ -46,7 +47,7 @@ interface Slice extends Tally, Positioned {
 
 interface Tally {
   ready: Job[]
-  suspect: Job | undefined
+  quarantined: Job | undefined
   runningCount: number
 }
 
@@ -54,9 +55,9 @@ export interface Group extends OwnedRival, Positioned {
   readonly name: string
   readonly lane: number
   sliceCount: number
-  /** The slices that have a ready job, and those that have a suspect. */
+  /** The slices that have a ready job, and those that have a quarantined job. */
   readonly ready: Heap<Slice>
-  suspects: Set<Slice> | undefined
+  quarantined: Set<Slice> | undefined
   /** How many jobs a plan has taken. */
   takenCount: number
   /** The heap of open groups that it is in. */
@@ -68,7 +69,7 @@ export interface Group extends OwnedRival, Positioned {
 /** What `rollBack` restores. */
 type Saved = Pick<Group, 'runningCount' | 'turn' | 'turnMs' | 'openSinceMs'>
 
-const noJobs: Tally = { ready: [], suspect: undefined, runningCount: 0 }
+const noJobs: Tally = { ready: [], quarantined: undefined, runningCount: 0 }
 
 function startsBefore(a: Slice, b: Slice): boolean {
   const [x, y] = [a.holder.batch, b.holder.batch]
@@ -88,8 +89,8 @@ export class GroupIndex {
   readonly #own = new Heap<Group>(goesBefore, inItems)
   readonly #foreign = new Heap<Group>(goesBefore, inItems)
   readonly #cooling = new Heap<Group>((a, b) => a.reopensMs < b.reopensMs)
-  /** The open groups that have a suspect. */
-  readonly #suspected = new TransientSet<Group>()
+  /** The open groups that have a quarantined job. */
+  readonly #withQuarantined = new TransientSet<Group>()
   readonly #saved = new Map<Group, Saved>()
   readonly #taken = new Set<Slice>()
   #limits: QueueGroupLimits | false = false
@@ -115,12 +116,12 @@ export class GroupIndex {
     return (this.#foreign.first?.openSinceMs ?? Infinity) + stealing.afterMs
   }
 
-  /** A suspect of an open group. `take` returns none of them. */
-  get suspect(): Startable | undefined {
-    if (this.#suspected.size === 0) return undefined
-    const [group] = this.#suspected
-    const [slice] = group?.suspects ?? []
-    return slice && { batch: slice.holder.batch, jobs: [slice.suspect as Job] }
+  /** A quarantined job of an open group. `take` returns none of them. */
+  get quarantined(): Startable | undefined {
+    if (this.#withQuarantined.size === 0) return undefined
+    const [group] = this.#withQuarantined
+    const [slice] = group?.quarantined ?? []
+    return slice && { batch: slice.holder.batch, jobs: [slice.quarantined as Job] }
   }
 
   /** Returns true if jobs of a group wait because it runs as many as it may. */
@@ -230,7 +231,7 @@ export class GroupIndex {
       holder,
       group,
       ready: noJobs.ready,
-      suspect: undefined,
+      quarantined: undefined,
       runningCount: 0,
       readyMs: 0,
       takenCount: 0,
@@ -254,7 +255,7 @@ export class GroupIndex {
       sliceCount: 0,
       ready: new Heap<Slice>(startsBefore, inItems),
       position: -1,
-      suspects: undefined,
+      quarantined: undefined,
       takenCount: 0,
       heap: undefined,
       reopensMs: Infinity,
@@ -263,7 +264,7 @@ export class GroupIndex {
     return group
   }
 
-  #update(slice: Slice, { ready, suspect, runningCount }: Tally, localMs: number): void {
+  #update(slice: Slice, { ready, quarantined, runningCount }: Tally, localMs: number): void {
     const { group, holder } = slice
     const readyMs = ready[0] === undefined ? 0 : dueMsOf(ready[0], holder.batch.createdMs)
     const addedCount = ready.length - slice.ready.length
@@ -271,17 +272,17 @@ export class GroupIndex {
       addedCount === 0 &&
       readyMs === slice.readyMs &&
       runningCount === slice.runningCount &&
-      suspect === slice.suspect
+      quarantined === slice.quarantined
     slice.ready = ready
     if (isSame) return
     if (addedCount < 0) this.#sendToBack(group, localMs)
     group.runningCount += runningCount - slice.runningCount
     slice.runningCount = runningCount
     slice.readyMs = readyMs
-    slice.suspect = suspect
+    slice.quarantined = quarantined
     group.ready.toggle(slice, ready.length > 0)
-    if (suspect === undefined) group.suspects?.delete(slice)
-    else (group.suspects ??= new Set()).add(slice)
+    if (quarantined === undefined) group.quarantined?.delete(slice)
+    else (group.quarantined ??= new Set()).add(slice)
     this.#place(group, localMs)
   }
 
@@ -299,8 +300,8 @@ export class GroupIndex {
   /** Puts a group where its jobs and its limits say. */
   #place(group: Group, localMs: number): void {
     const { first } = group.ready
-    const hasSuspect = (group.suspects?.size ?? 0) > 0
-    const wantsTurn = (first !== undefined || hasSuspect) && !this.#isFull(group)
+    const hasQuarantined = (group.quarantined?.size ?? 0) > 0
+    const wantsTurn = (first !== undefined || hasQuarantined) && !this.#isFull(group)
     const reopensMs = wantsTurn ? this.#reopensMsOf(group) : undefined
     const isOpen = wantsTurn && reopensMs === undefined
     const share = this.#isOwn(group.lane) ? this.#own : this.#foreign
@@ -316,8 +317,8 @@ export class GroupIndex {
       group.reopensMs = reopensMs ?? Infinity
       this.#cooling.toggle(group, group.reopensMs !== Infinity)
     }
-    if (isOpen && hasSuspect) this.#suspected.add(group)
-    else if (group.suspects !== undefined) this.#suspected.delete(group)
+    if (isOpen && hasQuarantined) this.#withQuarantined.add(group)
+    else if (group.quarantined !== undefined) this.#withQuarantined.delete(group)
   }
 
   #isFull({ runningCount }: Group): boolean {
@@ -346,12 +347,12 @@ function talliesOf(
   const tallyOf = ({ group = '' }: Job): Tally => {
     let tally = tallies.get(group)
     if (tally === undefined)
-      tallies.set(group, (tally = { ready: [], suspect: undefined, runningCount: 0 }))
+      tallies.set(group, (tally = { ready: [], quarantined: undefined, runningCount: 0 }))
     return tally
   }
   for (const job of jobs) if (isClaimed(job)) tallyOf(job).runningCount += 1
   for (const job of ready ?? []) {
-    if (isSuspect(job)) tallyOf(job).suspect ??= job
+    if (isQuarantined(job)) tallyOf(job).quarantined ??= job
     else tallyOf(job).ready.push(job)
   }
   return tallies

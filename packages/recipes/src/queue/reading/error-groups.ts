@@ -1,7 +1,8 @@
 /** Groups jobs by their errors. Messages often name a job's order or user, so such words do not tell errors apart. */
 import { createHash } from 'node:crypto'
 import type { RecordedError } from '../../support/recorded-error.ts'
-import { isRetrying, stateOf, type Job, type JobBatch } from '../format/job-batch.ts'
+import type { Job, JobBatch } from '../format/job-batch.ts'
+import { isRetrying, stateOf } from '../life/phase.ts'
 import type { JobErrorGroup } from '../types.ts'
 
 const maxGroupCount = 100

@@ -4,16 +4,9 @@ import type { ReadOptions, Session } from '@conclave/core'
 import { findEach } from '../../support/calls/find-each.ts'
 import type { Clock } from '../../support/clock.ts'
 import { unpackValue } from '../../support/encoding/message-pack.ts'
+import { holdsId, idOf, jobAt, type Job, type JobBatch } from '../format/job-batch.ts'
 import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
-import {
-  dueMsOf,
-  holdsId,
-  idOf,
-  jobAt,
-  stateOf,
-  type Job,
-  type JobBatch,
-} from '../format/job-batch.ts'
+import { dueMsOf, stateOf } from '../life/phase.ts'
 import type { ListedJob, StoredJob } from '../types.ts'
 import { dataIn, dataPathOf, readBatches, readIds } from './batches.ts'
 

@@ -1,7 +1,8 @@
 /** Selects the jobs that `list`, `retryAll` and `clear` apply to. */
 import { badOption, wordOption } from '@conclave/runtime'
 import { checkLongTime, jobStates } from '../arguments.ts'
-import { isFinished, stateOf, type Job } from '../format/job-batch.ts'
+import type { Job } from '../format/job-batch.ts'
+import { isFinished, stateOf } from '../life/phase.ts'
 import { inErrorGroup, isErrorGroupId } from './error-groups.ts'
 
 /** Returns true for a wanted job of a batch that was created at `createdMs`. */

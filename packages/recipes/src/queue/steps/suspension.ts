@@ -1,6 +1,6 @@
 /** What the suspended calls of one attempt wait for. The job runs again as soon as one of them can continue. */
 import type { QueueStep } from '../format/step-log.ts'
-import type { End } from '../transitions.ts'
+import type { End } from '../life/attempts.ts'
 
 export class Suspension {
   #dueMs = Infinity

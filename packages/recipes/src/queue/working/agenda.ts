@@ -78,7 +78,7 @@ export function agendaOf(facts: WorkerFacts): Agenda {
     waitMs = Math.min(
       waitMs,
       usage === state.usage.value && undated.length === 0 ? Infinity : 0,
-      Math.min(...deadlines.values(), state.optionsDueMs('worker')) - localMs,
+      state.hasUnstoredOptions('worker') ? 0 : Math.min(...deadlines.values()) - localMs,
       wantsJobs && free > 0 ? startableMs - localMs : Infinity,
       waitMsUntil(historyMs, state, session),
       dueMs === Infinity ? Infinity : jumpSafeWaitMsUntil(dueMs, state, session),
@@ -99,9 +99,10 @@ export function agendaOf(facts: WorkerFacts): Agenda {
 }
 
 /** Returns the local time from which a job may start, if there is a slot. */
-function startableSinceMs(index: JobIndex, { suspectCount }: Claims): number {
+function startableSinceMs(index: JobIndex, { quarantinedCount }: Claims): number {
   const { groups } = index
-  if (suspectCount === 0 && (index.suspect ?? groups.suspect) !== undefined) return -Infinity
+  if (quarantinedCount === 0 && (index.quarantined ?? groups.quarantined) !== undefined)
+    return -Infinity
   return Math.min(index.startableSinceMs, groups.startableSinceMs)
 }
 

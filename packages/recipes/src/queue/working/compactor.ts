@@ -4,7 +4,8 @@
  */
 import { findEach } from '../../support/calls/find-each.ts'
 import type { QueueState } from '../queue-state.ts'
-import { compactBatch, type Change } from '../writing/changes.ts'
+import type { Change } from '../writing/change.ts'
+import { compactBatch } from '../writing/changes.ts'
 import type { WorkerSession } from './worker-session.ts'
 
 const batchesPerRound = 32

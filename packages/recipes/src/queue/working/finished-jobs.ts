@@ -3,11 +3,6 @@ import { TransientMap, TransientSet } from '@conclave/core/internal'
 import { Heap } from '../../support/heap.ts'
 import { visit } from '../../support/visit.ts'
 import {
-  evictableMsOf,
-  expiryOf,
-  idExpiryOf,
-  isFinished,
-  isHistory,
   isSparse,
   sharesData,
   weightOf,
@@ -16,7 +11,8 @@ import {
   type JobRecord,
 } from '../format/job-batch.ts'
 import type { Limits } from '../format/settings.ts'
-import { tombstoneOf } from '../transitions.ts'
+import { isFinished, isHistory } from '../life/phase.ts'
+import { evictableMsOf, expiryOf, idExpiryOf, tombstoneOf } from '../life/retention.ts'
 
 /** A worker leaves what has expired in another's share for this long, so that they do not race for it. */
 const foreignDelayMs = 1_000

@@ -9,22 +9,13 @@ import { TransientMap, TransientSet } from '@conclave/core/internal'
 import { hashOfName } from '../../support/encoding/name-hash.ts'
 import { Heap } from '../../support/heap.ts'
 import { visit } from '../../support/visit.ts'
+import { jobAt, type Job, type JobBatch, type JobRecord } from '../format/job-batch.ts'
 import { laneOf } from '../format/lanes.ts'
 import { parsePlace } from '../format/layout.ts'
-import {
-  dueMsOf,
-  isClaimable,
-  isClaimed,
-  isDelayed,
-  isFinished,
-  jobAt,
-  type Job,
-  type JobBatch,
-  type JobRecord,
-} from '../format/job-batch.ts'
 import { GroupIndex, type Sliced, type Startable, type Times } from '../groups/group-index.ts'
+import { isQuarantined } from '../life/attempts.ts'
+import { dueMsOf, isClaimable, isClaimed, isDelayed, isFinished } from '../life/phase.ts'
 import { LogSizes } from '../steps/log-sizes.ts'
-import { isSuspect } from '../transitions.ts'
 import { FinishedJobs } from './finished-jobs.ts'
 import { KeyLines, type InLines } from './key-lines.ts'
 
@@ -76,7 +67,7 @@ export class JobIndex {
   readonly #deleted = new Set<string>()
   readonly #own = new Heap(startsBefore)
   readonly #foreign = new Heap(startsBefore)
-  readonly #suspects = new Heap(startsBefore)
+  readonly #quarantined = new Heap(startsBefore)
   readonly #delayed = new Heap<Entry>((a, b) => a.delayedMs < b.delayedMs)
   readonly #running = new TransientSet<Entry>()
   readonly #discarded = new TransientSet<Entry>()
@@ -114,10 +105,10 @@ export class JobIndex {
     return (this.#foreign.first?.readySinceMs ?? Infinity) + stealing.afterMs
   }
 
-  /** The first suspect that may start. `startable` yields none of them. `groups` has those with a group. */
-  get suspect(): Startable | undefined {
-    const entry = this.#suspects.first
-    return entry && { batch: entry.batch, jobs: this.#readyJobs(entry).filter(isSuspect) }
+  /** The first quarantined job that may start. `startable` yields none of them. `groups` has those with a group. */
+  get quarantined(): Startable | undefined {
+    const entry = this.#quarantined.first
+    return entry && { batch: entry.batch, jobs: this.#readyJobs(entry).filter(isQuarantined) }
   }
 
   batch(name: string): JobBatch | undefined {
@@ -200,7 +191,10 @@ export class JobIndex {
         : own
     }
     for (const entry of visit(next, (one) => this.#heapOf(one)))
-      yield { batch: entry.batch, jobs: this.#readyJobs(entry).filter((job) => !isSuspect(job)) }
+      yield {
+        batch: entry.batch,
+        jobs: this.#readyJobs(entry).filter((job) => !isQuarantined(job)),
+      }
   }
 
   /** Calls back with each running job. There are only as many as the workers have claimed. */
@@ -265,13 +259,13 @@ export class JobIndex {
   #reorder(entry: Entry): void {
     const { createdMs } = entry.batch
     const { earliestMs, localMs } = this.#times
-    let [readyMs, delayedMs, hasSuspect] = [Infinity, Infinity, false]
+    let [readyMs, delayedMs, hasQuarantined] = [Infinity, Infinity, false]
     let grouped: Job[] | undefined
     for (const job of this.#unblockedJobs(entry)) {
       const dueMs = dueMsOf(job, createdMs)
       if (isDelayed(job, createdMs, earliestMs)) delayedMs = Math.min(delayedMs, dueMs)
       else if (job.group !== undefined) (grouped ??= []).push(job)
-      else if (isSuspect(job)) hasSuspect = true
+      else if (isQuarantined(job)) hasQuarantined = true
       else readyMs = Math.min(readyMs, dueMs)
     }
     if (entry.readyMs === Infinity) entry.readySinceMs = localMs
@@ -280,7 +274,7 @@ export class JobIndex {
     entry.orderedMs = earliestMs
     this.#heapOf(entry).toggle(entry, readyMs !== Infinity)
     this.#delayed.toggle(entry, delayedMs !== Infinity)
-    this.#suspects.toggle(entry, hasSuspect)
+    this.#quarantined.toggle(entry, hasQuarantined)
     this.groups.set(entry, grouped, localMs)
   }
 

@@ -86,7 +86,7 @@ export class Account {
   /** Adds the update of the receipt to a transaction, and returns its data. */
   record(txn: Transaction, receipt: Receipt, growth: Draft['growth']): Uint8Array {
     const before = parseSize(receipt.data)
-    // A queue has no use for a table's third number. 0.12.0 carries it along, and sums it when it folds receipts.
+    // A table's third number counts the jobs that are done.
     const size = { keyCount: growth.jobCount, bytes: growth.bytes, expiringCount: growth.doneCount }
     const data = Buffer.from(formatSize(addSize(before, size), before.batch + 1))
     txn.set(receipt.path, data, receipt.stat.version)

@@ -1,4 +1,4 @@
-/** Creates the buckets of a queue at their first write, and deletes them once the queue is empty. Format 1 always has all of them. */
+/** Creates the buckets of a queue at their first write, and deletes them once the queue is empty. */
 import type { Session, Transaction } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { ignoring } from '../../support/error-codes.ts'
@@ -56,7 +56,7 @@ export class Buckets {
   }
 }
 
-/** Deletes the buckets of a queue of format 2, unless they are few. Rejects with a conflict if one of them is not empty. */
+/** Deletes the buckets of a queue, unless they are few. Rejects with a conflict if one of them is not empty. */
 export async function deleteBuckets(
   session: Session,
   layout: QueueLayout,

@@ -7,11 +7,11 @@ import { parseFence } from '../format/lanes.ts'
 const promptCount = 2
 const maxBackoffMs = 16
 /** A race explains a znode that is missing, or is there already, only a few times. Otherwise somebody has tampered with it. */
-const maxOddCount = 100
+const maxUnexplainedCount = 100
 
 export class Conflicts {
   #count = 0
-  #oddCount = 0
+  #unexplainedCount = 0
   #skipsClaims = false
   #hasDroppedClaims = false
   #lastPath: string | undefined
@@ -29,9 +29,10 @@ export class Conflicts {
     // A lost race for a fence shows as a missing znode, which is another one each time.
     const hasFenceMoved = path !== this.#lastPath && parseFence(path ?? '') !== undefined
     this.#lastPath = path
-    this.#oddCount = code === 'BAD_VERSION' || hasFenceMoved ? 0 : this.#oddCount + 1
+    this.#unexplainedCount =
+      code === 'BAD_VERSION' || hasFenceMoved ? 0 : this.#unexplainedCount + 1
     this.#skipsClaims = this.#count >= promptCount
-    return this.#oddCount <= maxOddCount
+    return this.#unexplainedCount <= maxUnexplainedCount
   }
 
   /**
@@ -52,6 +53,6 @@ export class Conflicts {
 
   reset(): void {
     this.#hasDroppedClaims = false
-    this.#count = this.#oddCount = 0
+    this.#count = this.#unexplainedCount = 0
   }
 }

@@ -4,17 +4,13 @@
  * add overtakes the one that waits.
  */
 import type { Session } from '@conclave/core'
-import {
-  evictableMsOf,
-  isHistory,
-  weightOf,
-  type JobBatch,
-  type JobRecord,
-} from '../format/job-batch.ts'
+import { weightOf, type JobBatch, type JobRecord } from '../format/job-batch.ts'
 import type { JobPlace } from '../format/layout.ts'
+import { isHistory } from '../life/phase.ts'
+import { evictableMsOf, evicted } from '../life/retention.ts'
+import { transitions } from '../life/transitions.ts'
 import type { QueueState } from '../queue-state.ts'
 import { batchesPerRead, forEachBatch } from '../reading/batches.ts'
-import { evicted } from '../transitions.ts'
 import type { Draft } from './draft.ts'
 
 /** A scan keeps `maxCount` candidates. It is good for `minMs`, and for `factor` times its own duration. */
@@ -80,9 +76,8 @@ export class Evictor {
         this.#passedCount += 1
         const job = draft.job(place)
         if (job === undefined || evictableMsOf(job) > draft.nowMs) continue
-        const next = evicted(job, draft.nowMs)
-        if (next === job) continue
-        draft.put(place, next)
+        if (evicted(job, draft.nowMs) === job) continue
+        draft.apply(place, transitions.evict, draft.nowMs)
         this.#evicted.push({ place, job })
         if (draft.growth.bytes <= targetBytes) return 'made'
       }

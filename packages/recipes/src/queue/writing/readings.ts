@@ -1,15 +1,17 @@
 /** Reads what the changes of one transaction need to know. */
 import type { ReadResult, Session } from '@conclave/core'
-import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
+import { findEach } from '../../support/calls/find-each.ts'
 import { jobAt } from '../format/job-batch.ts'
-import { dataIn, dataPathOf, readIds, readBatches, type Batches } from '../reading/batches.ts'
+import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
+import { dataIn, dataPathOf, readBatches, readIds, type Batches } from '../reading/batches.ts'
 
-/** What to read. */
+/** The `Reads` of all parts of a transaction. */
 export interface Wanted {
-  readonly ids: readonly string[]
-  readonly batches: readonly string[]
+  readonly ids: string[]
+  readonly batches: string[]
   /** If these jobs have failed, their data is needed, and the holders of the ids that they have lost. */
-  readonly retriedIds: readonly string[]
+  readonly retriedIds: string[]
+  readonly records: string[]
 }
 
 export interface Readings {
@@ -17,9 +19,16 @@ export interface Readings {
   readonly batches: Batches
   /** By `formatPlace`. */
   readonly data: ReadonlyMap<string, Uint8Array>
+  /** By their paths. A missing one is `undefined`. */
+  readonly records: ReadonlyMap<string, ReadResult | undefined>
 }
 
-export const noReadings: Readings = { places: new Map(), batches: new Map(), data: new Map() }
+export const noReadings: Readings = {
+  places: new Map(),
+  batches: new Map(),
+  data: new Map(),
+  records: new Map(),
+}
 
 /** The first read is linearizable, because a change that writes nothing, such as the add of a known id, has no version check. */
 export async function read(
@@ -28,6 +37,8 @@ export async function read(
   wanted: Wanted,
 ): Promise<Readings> {
   const latest = { read: 'linearizable' } as const
+  const stored = wanted.records.length > 0 ? await findEach(session, wanted.records, latest) : []
+  const records = new Map(wanted.records.map((path, at) => [path, stored[at]]))
   const places = await readIds(session, layout, wanted.ids, latest)
   const placeOf = (id: string): JobPlace[] => [places.get(id) ?? parsePlace(id) ?? []].flat()
   const named = wanted.ids.flatMap(placeOf)
@@ -61,5 +72,5 @@ export async function read(
     if (found !== undefined) data.set(formatPlace(place), found)
   }
   await Promise.all(retried.map(readData))
-  return { places, batches, data }
+  return { places, batches, data, records }
 }

@@ -3,9 +3,9 @@ import { flagOption, integerOption } from '@conclave/runtime'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/ownership/attempt.ts'
 import {
   backoffMsAfter,
-  checkRetry,
+  checkBackoff,
   type RetryOptions,
-  type RetryRules,
+  type BackoffRules,
 } from '../../support/retry-rules.ts'
 import type { StoredRun } from './run-record.ts'
 
@@ -29,7 +29,7 @@ export interface RunOptions extends TimeLimits {
 export const runKeys = ['retry', ...timeLimitKeys, 'historySize', 'durable']
 
 /** `RunOptions` with their defaults. */
-export interface RunRules extends RetryRules, TimeLimits {
+export interface RunRules extends BackoffRules, TimeLimits {
   readonly historySize: number
   readonly durable: boolean
 }
@@ -40,7 +40,7 @@ const historyBounds = { min: 0, max: 100, what: 'a number of attempts' }
 export function checkRules(options: RunOptions): RunRules {
   const { retry = { attempts: 1 }, historySize = 20 } = options
   return {
-    ...checkRetry(retry),
+    ...checkBackoff(retry),
     ...checkTimeLimits(options),
     historySize: integerOption(historySize, 'historySize', historyBounds),
     durable: flagOption(options.durable, 'durable'),

@@ -1,29 +1,13 @@
-/**
- * The life of a job, as pure functions from its stored form to the next. `undefined` means that the job is deleted.
- *
- *     waiting → running → done, failed, or waiting again
- *     done → tombstone, if the queue lacks room before its id may be freed
- *
- * The hook `onFailed` of a failed job goes through the same steps. Throws and crashes have separate budgets.
- */
-import type { RecordedError } from '../support/recorded-error.ts'
-import {
-  attemptOf,
-  goneMsOf,
-  idExpiryOf,
-  isClaimed,
-  keepFailedMs,
-  type Job,
-  type RetryRules,
-} from './format/job-batch.ts'
-import { savedCountOf, type QueueStep } from './format/step-log.ts'
+/** How a job is claimed, and how its attempt ends. Its hook `onFailed` goes the same way. Throws and crashes have separate budgets. */
+import type { RecordedError } from '../../support/recorded-error.ts'
+import type { Job, RetryRules } from '../format/job-batch.ts'
+import { savedCountOf, type QueueStep } from '../format/step-log.ts'
+import { isAtHook, isFinished, phaseOf } from './phase.ts'
+import { keepFailedMs } from './retention.ts'
 
-/** From this many crashes on, a job is a *suspect*: it waits, and no process runs two suspects at a time. */
-const suspicion = { crashCount: 2, waitMs: 5 * 60_000 }
+/** From this many crashes on, a job is *quarantined*: it waits, and no process runs two such jobs at a time. */
+const quarantine = { crashCount: 2, waitMs: 5 * 60_000 }
 const defaultCrashLimit = 3
-/** What a tombstone has instead of its result. A result that is no larger than this stays. */
-const lostResult: RecordedError = { name: 'Error', message: 'it gave way to newer jobs' }
-const maxKeptResultBytes = JSON.stringify(lostResult).length
 
 /** How an attempt has ended. */
 export type End =
@@ -64,8 +48,18 @@ export interface Circumstances {
   readonly hasHook: boolean
 }
 
-export function isSuspect({ deaths = 0 }: Job): boolean {
-  return deaths >= suspicion.crashCount
+/** Returns the number of the last attempt of a job, or of its hook. */
+export function attemptOf(job: Job): number {
+  return (isAtHook(job) ? job.hookAttempts : job.attempts) ?? 0
+}
+
+/** Returns since when the worker of a claimed job has been gone, if that is stored. */
+export function goneMsOf({ gone, worker }: Job): number | undefined {
+  return gone?.worker === worker ? gone?.sinceMs : undefined
+}
+
+export function isQuarantined({ deaths = 0 }: Job): boolean {
+  return deaths >= quarantine.crashCount
 }
 
 /** Returns the number of crashes in a row that fails a job. */
@@ -86,8 +80,7 @@ export function mayBePrefetched(job: Job, rules: RetryRules): boolean {
 export function claimed(job: Job, worker: string, rules: RetryRules, startedMs: number): Job {
   const attempt = attemptOf(job) + 1
   const isLast = (job.deaths ?? 0) + 1 >= crashLimitOf(rules) || undefined
-  if (job.hook !== undefined)
-    return { ...job, hook: 'running', worker, hookAttempts: attempt, isLast }
+  if (isAtHook(job)) return { ...job, hook: 'running', worker, hookAttempts: attempt, isLast }
   const running: Job = { ...job, state: 'running', worker, attempts: attempt, isLast, startedMs }
   return job.step === undefined ? running : { ...running, step: undefined }
 }
@@ -98,21 +91,6 @@ export function advanced(job: Job): Job {
   return { ...job, attempts: 1, deaths: undefined, isLast }
 }
 
-/** Makes a delayed job due, and ends its sleeps. Returns `undefined` if it only waits for a signal, which nothing can replace. */
-export function hurried(job: Job, nowMs: number): Job | undefined {
-  const { step, log } = job
-  if (log === undefined || step === undefined || step.type === 'step')
-    return { ...job, dueMs: nowMs }
-  if (step.type === 'waitFor' && (log.sleeps?.untilMs ?? 0) <= nowMs) return undefined
-  return { ...job, dueMs: nowMs, log: { ...log, sleeps: undefined } }
-}
-
-/** Returns the wait after a failed attempt, from 1. `fraction` is random, and adds up to a tenth. */
-export function backoffMsOf(attempt: number, rules: RetryRules, fraction: number): number {
-  const ms = rules.backoffMs * 2 ** (attempt - 1) * (1 + fraction / 10)
-  return Math.round(Math.min(ms, rules.maxBackoffMs))
-}
-
 /**
  * Applies the end that the worker of the job's last claim reports, even after that worker was taken for dead. `claim` is the
  * job as that claim has stored it.
@@ -121,8 +99,7 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
   if (job.fate !== undefined) return undefined
   if (end.type === 'done') return completed(job, claim, end, now.nowMs)
   // A crash has failed the job, and the next job of its key may have started.
-  if ((claim.hook === undefined ? job.state : job.hook) === 'failed')
-    return { ...job, worker: undefined }
+  if (hasFailed(job, claim)) return { ...job, worker: undefined }
   const hasAdvanced = savedCountOf(job.log) > savedCountOf(claim.log)
   const { attempts, hookAttempts, deaths, isLast, dueMs, error } = hasAdvanced
     ? advanced(claim)
@@ -139,7 +116,7 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
   }
   switch (end.type) {
     case 'failed': {
-      const thrown = job.hook === undefined ? { ...running, step: end.step } : running
+      const thrown = isAtHook(job) ? running : { ...running, step: end.step }
       if (end.retryMs === undefined) return failed(thrown, end.error, now)
       return { ...unclaimed(thrown, end.error), deaths: undefined, dueMs: end.retryMs }
     }
@@ -158,8 +135,13 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
   }
 }
 
+/** Returns true if what a claim has run, the job or its hook, has no attempt left. */
+export function hasFailed(job: Job, claim: Job): boolean {
+  return isAtHook(claim) ? phaseOf(job) === 'hookFailed' : isFinished(job)
+}
+
 /** Turns the suspension of a job into its failure. That attempt counts after all. */
-export function overruled(job: Job, error: RecordedError, now: Circumstances): Job {
+export function failedLate(job: Job, error: RecordedError, now: Circumstances): Job {
   return failed({ ...job, attempts: attemptOf(job) + 1 }, error, now)
 }
 
@@ -172,31 +154,6 @@ export function orphaned(job: Job, now: Circumstances): Job | undefined {
   return crashed(job, { name: 'CoordinationError', message, code: 'SESSION_EXPIRED' }, now)
 }
 
-/** A running job stays until its attempt has ended, so that the next of its key or id does not run beside it. */
-export function discarded(
-  job: Job,
-  fate: NonNullable<Job['fate']>,
-  keepsId = false,
-): Job | undefined {
-  return isClaimed(job) ? { ...job, fate, keepsId: keepsId || undefined } : undefined
-}
-
-/** Returns what is left of a finished job that gives way to others: a tombstone until its id may be freed, and else nothing. */
-export function evicted(job: Job, nowMs: number): Job | undefined {
-  return nowMs < idExpiryOf(job) ? tombstoneOf(job) : undefined
-}
-
-/** It is still a done job, so a process of 0.13.0 finds its id taken, and counts its size correctly. */
-export function tombstoneOf(job: Job): Job {
-  if (job.isTombstone === true) return job
-  const { at, size, id, group, origin, state, attempts, endedMs, keepMs, isAwaited } = job
-  const { error, resultBytes } = job
-  const isResultLost = error !== undefined || (resultBytes ?? 0) > maxKeptResultBytes
-  const outcome = isResultLost ? { error: lostResult } : { resultBytes }
-  const rest = { at, size, id, group, origin, state, attempts, endedMs, keepMs, isAwaited }
-  return { ...rest, ...outcome, isTombstone: true }
-}
-
 function completed(
   job: Job,
   claim: Job,
@@ -204,10 +161,10 @@ function completed(
   nowMs: number,
 ): Job | undefined {
   const keepMs = job.keepMs ?? end.keepMs
-  const isKept = claim.hook !== undefined || (keepMs ?? 0) > 0 || job.isAwaited === true
+  const isKept = isAtHook(claim) || (keepMs ?? 0) > 0 || job.isAwaited === true
   if (!isKept) return undefined
   const idle: Job = { ...unclaimed(job), worker: undefined, deaths: undefined }
-  if (claim.hook !== undefined)
+  if (isAtHook(claim))
     return { ...idle, hook: 'done', expiryMs: nowMs + (end.keepMs ?? keepFailedMs) }
   const outcome = { resultBytes: end.result?.length, error: end.error }
   return {
@@ -226,23 +183,23 @@ function completed(
 function crashed(job: Job, error: RecordedError, now: Circumstances): Job {
   if (job.isLast === true) return failed(job, error, now)
   const waiting: Job = { ...uncounted(job, error), deaths: (job.deaths ?? 0) + 1 }
-  return isSuspect(waiting) ? { ...waiting, dueMs: now.nowMs + suspicion.waitMs } : waiting
+  return isQuarantined(waiting) ? { ...waiting, dueMs: now.nowMs + quarantine.waitMs } : waiting
 }
 
 function failed(job: Job, error: RecordedError, { nowMs, hasHook }: Circumstances): Job {
   const idle: Job = { ...unclaimed(job, error), deaths: undefined }
-  if (job.hook !== undefined) return { ...idle, hook: 'failed' }
+  if (isAtHook(job)) return { ...idle, hook: 'failed' }
   return { ...idle, state: 'failed', endedMs: nowMs, ...(hasHook && { hook: 'due', dueMs: 0 }) }
 }
 
 /** Ends a claim. A hook's `error` is not stored, because each of its attempts needs that of the job. */
 function unclaimed(job: Job, error = job.error): Job {
   const idle: Job = { ...job, isLast: undefined, gone: undefined }
-  return job.hook === undefined ? { ...idle, state: undefined, error } : { ...idle, hook: 'due' }
+  return isAtHook(job) ? { ...idle, hook: 'due' } : { ...idle, state: undefined, error }
 }
 
 /** Like `unclaimed`, and takes back the attempt. */
 function uncounted(job: Job, error?: RecordedError): Job {
   const count = Math.max(0, attemptOf(job) - 1) || undefined
-  return { ...unclaimed(job, error), [job.hook === undefined ? 'attempts' : 'hookAttempts']: count }
+  return { ...unclaimed(job, error), [isAtHook(job) ? 'hookAttempts' : 'attempts']: count }
 }

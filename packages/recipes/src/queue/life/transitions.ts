@@ -1,0 +1,112 @@
+/**
+ * All that can happen to a stored job. Each *transition* is a pure function from one form of it to the next, and `Draft.apply`
+ * is the only way to change a job. A job in another phase than those of `from` stays as it is.
+ */
+import type { Job } from '../format/job-batch.ts'
+import type { QueueStep, StepLog } from '../format/step-log.ts'
+import { advanced, claimed, ended, failedLate, orphaned } from './attempts.ts'
+import { awaitsSignal, isClaimed, type Phase } from './phase.ts'
+import { evicted } from './retention.ts'
+
+export interface Transition<Given extends unknown[]> {
+  readonly from: readonly Phase[]
+  /** `same` is the phase that it had, and `gone` means that it is deleted. */
+  readonly to: readonly (Phase | 'same' | 'gone')[]
+  readonly next: (job: Job, ...given: Given) => Job | undefined
+}
+
+const idle = ['waiting', 'suspended'] as const
+const busy = ['running', 'hookRunning'] as const
+const discarded = ['discarded', 'hookDiscarded'] as const
+const failed = ['failed', 'hookDue', 'hookFailed'] as const
+const history = ['done', 'tombstone', 'hookDone'] as const
+/** A worker that was taken for dead may still write until the next claim, so that finished work is not repeated. */
+const owned = [...busy, ...discarded, ...idle, ...failed] as const
+const any = [...owned, ...history] as const
+
+// oxfmt-ignore
+export const transitions = {
+  //                 from                              to
+  // Workers
+  claim:       row([...idle, 'hookDue'],               busy,                                             claimed),
+  end:         row(owned,                              [...idle, ...failed, 'done', 'hookDone', 'gone'], ended),
+  crash:       row([...busy, ...discarded],            ['waiting', ...failed, 'gone'],                   orphaned),
+  failLate:    row(['suspended'],                      ['failed', 'hookDue'],                            failedLate),
+  noteGone:    row(owned,                              ['same'],                                         withGoneWorker),
+  // The job's function
+  report:      row(owned,                              ['same'],                                         withProgress),
+  update:      row([...busy, ...discarded],            ['same'],                                         withOwnData),
+  saveLog:     row(owned,                              ['same', 'waiting'],                              withLog),
+  showStep:    row(['running', 'discarded'],           ['same'],                                         atStep),
+  // Calls of the queue
+  signal:      row([...idle, ...busy, ...failed, 'hookDone'], ['same', 'waiting'],                       signalled),
+  runNow:      row(idle,                               ['same'],                                         dueNow),
+  setAwaited:  row(any,                                ['same'],                                         awaited),
+  loseId:      row(any,                                ['same'],                                         withoutId),
+  discard:     row(any,                                [...discarded, 'gone'],                           discardedAs),
+  // Upkeep
+  compact:     row([...failed, 'hookRunning', 'hookDiscarded', 'hookDone'], ['same'],                    withOwnData),
+  evict:       row([...failed, ...history],            ['tombstone', 'gone'],                            evicted),
+  delete:      row(any,                                ['gone'],                                         () => undefined),
+}
+
+function row<Given extends unknown[]>(
+  from: Transition<Given>['from'],
+  to: Transition<Given>['to'],
+  next: Transition<Given>['next'],
+): Transition<Given> {
+  return { from, to, next }
+}
+
+/** `sinceMs` is 0 if the worker has said that it is stopping. */
+function withGoneWorker(job: Job, worker: string, sinceMs: number): Job {
+  return { ...job, gone: { worker, sinceMs } }
+}
+
+function withProgress(job: Job, progress: string | undefined): Job {
+  return { ...job, progress }
+}
+
+function withOwnData(job: Job, dataBytes: number): Job {
+  return { ...job, dataBytes }
+}
+
+/** A new entry takes the step off the job. */
+function withLog(job: Job, log: StepLog): Job {
+  if (log.count === job.log?.count) return { ...job, log }
+  return { ...(isClaimed(job) ? advanced(job) : job), log, step: undefined }
+}
+
+function atStep(job: Job, step: QueueStep): Job {
+  return { ...job, step }
+}
+
+function signalled(job: Job, log: StepLog, nowMs: number): Job {
+  if (!awaitsSignal(job)) return { ...job, log }
+  return { ...job, log, step: undefined, dueMs: Math.min(job.dueMs ?? Infinity, nowMs) }
+}
+
+/** Ends the sleeps of a job too. */
+function dueNow(job: Job, nowMs: number): Job {
+  const { log, step } = job
+  const isAsleep = log !== undefined && step !== undefined && step.type !== 'step'
+  return { ...job, dueMs: nowMs, ...(isAsleep && { log: { ...log, sleeps: undefined } }) }
+}
+
+function awaited(job: Job, isAwaited: boolean): Job {
+  return { ...job, isAwaited: isAwaited || undefined }
+}
+
+/** Passes the id to a new job. A failed job remembers it, and a done one stays only until `run` has read its result. */
+function withoutId(job: Job): Job {
+  if (job.fate !== undefined) return { ...job, keepsId: undefined }
+  return {
+    ...job,
+    id: undefined,
+    ...(job.state === 'done' ? { keepMs: undefined } : { formerId: job.id }),
+  }
+}
+
+function discardedAs(job: Job, fate: NonNullable<Job['fate']>, keepsId = false): Job | undefined {
+  return isClaimed(job) ? { ...job, fate, keepsId: keepsId || undefined } : undefined
+}

@@ -1,0 +1,54 @@
+/** A *change* is one call's part of a transaction. It declares what it reads, and is pure, so it can run again after a conflict. */
+import type { ReadResult } from '@conclave/core'
+import type { PendingCall } from '../../support/calls/call-timeouts.ts'
+import type { JobPlace } from '../format/layout.ts'
+import { Draft } from './draft.ts'
+import type { Room } from './evictor.ts'
+
+/** What a change returns if it has done nothing, and must be applied to the next draft. */
+export const deferred = Symbol('deferred')
+
+export interface Change<Result = unknown> {
+  readonly reads: Reads
+  /** The size of the data that it writes, and the number of jobs that it adds for a producer. */
+  readonly bytes: number
+  readonly jobCount?: number
+  /** True if nobody waits for it. It is the first to fail when its transaction is refused. */
+  readonly isOptional?: true
+  apply(draft: Draft, context: ChangeContext): Result | typeof deferred
+  /** Called once it is stored, even if its call has rejected by then. */
+  onStored?(result: Result, call: PendingCall<unknown>): void
+}
+
+/** What a change, or a worker's plan, has to know. */
+export interface Reads {
+  /** The jobs that have these ids. */
+  readonly ids?: readonly string[]
+  /** Ids that are expected to be free. A taken one shows as a conflict, and they are read only after that. */
+  readonly freeIds?: readonly string[]
+  /** Batches. A worker's copy from `zxid` on saves the read. */
+  readonly batches?: readonly { readonly name: string; readonly zxid?: number }[]
+  /** The data of the failed job with this id, and about how much must be read for it. */
+  readonly data?: { readonly id: string; readonly bytes: number | undefined }
+  /** The paths of *records*: znodes outside the queue that change together with it. */
+  readonly records?: readonly string[]
+  /** The size of the queue. */
+  readonly size?: true
+}
+
+/** What a change can know beside the draft. */
+export interface ChangeContext {
+  /** Such as `queue mails`. */
+  readonly what: string
+  readonly maxBytes: number
+  /** True if the queue has a rate for each group. */
+  readonly hasWindows: boolean
+  /** The size of the queue before the transaction. */
+  readonly bytes: number
+  /** Returns the data of a failed job, if the change reads that. */
+  readonly dataOf: (place: JobPlace) => Uint8Array | undefined
+  /** Returns a record that the change reads; `undefined` if it is missing. */
+  readonly recordAt: (path: string) => ReadResult | undefined
+  /** Frees this much of the draft's finished jobs. */
+  readonly makeRoom: (bytes: number) => Room
+}
