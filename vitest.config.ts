@@ -16,7 +16,6 @@ const ofPeers = [
   'conformance/embedded',
   'ensemble',
   'http/*',
-  'metrics/*',
   'read-only-sessions',
   'peer/moved-member',
   'peer/reconfiguration',
@@ -28,6 +27,7 @@ const ofPeers = [
   'zookeeper/zookeeper-ensemble',
   'zookeeper/zookeeper-follower',
 ].map((name) => `packages/conclave/test/${name}{,.real}.test.ts`)
+ofPeers.push('packages/adapters/test/exporters.real.test.ts')
 
 /** The suffix of a test file says what it uses, and is the name of its project. A file without one takes less than a second. */
 const suffixes = [

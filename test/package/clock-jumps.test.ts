@@ -2,7 +2,7 @@
 import { join, type App, type Clock } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { VirtualTime } from '../../packages/conclave/src/testing/virtual-time.ts'
+import { VirtualTime } from '../../packages/testing/src/virtual-time.ts'
 import { Deadline, remainingLimits } from '../../packages/recipes/src/support/calls/deadline.ts'
 import { hang, serve } from '../../packages/recipes/test/members-of.ts'
 

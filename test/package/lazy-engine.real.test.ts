@@ -7,16 +7,18 @@ const withoutLazyImports: Plugin = {
   name: 'without-lazy-imports',
   setup: (bundling) =>
     bundling.onResolve({ filter: /./ }, ({ path, kind }) =>
-      kind === 'dynamic-import' || !/^(\.|\/|@conclave\/)/.test(path)
+      kind === 'dynamic-import' || !/^(\.|\/|@?conclave\b)/.test(path)
         ? { path, external: true }
         : undefined,
     ),
 }
 
-test.each(['index', 'recipes', 'stores'])('the entry %s loads no engine', async (entry) => {
+const entries = ['conclave/src/index', 'conclave/src/recipes', 'adapters/src/stores']
+
+test.each(entries)('the entry %s loads no engine', async (entry) => {
   const { metafile } = await build({
     absWorkingDir: root,
-    entryPoints: [`./packages/conclave/src/${entry}.ts`],
+    entryPoints: [`./packages/${entry}.ts`],
     bundle: true,
     write: false,
     metafile: true,

@@ -1,7 +1,7 @@
 /** The README's programs are files of this repository, and run as they are pasted. */
 import { execFile, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -21,11 +21,12 @@ const rolloutTest = 'examples/rollout.test.ts'
 /** Runs the sources of this repository in place of built packages. */
 const flags = ['--conditions=@conclave/source']
 
-/** Makes a project that has the packages of this one installed, and saves a program there. */
+/** Makes a project that has this package installed, and saves a program there. */
 async function projectWith(file: string, program: string): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'conclave-readme-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 3 }))
-  await symlink(join(root, 'node_modules'), join(folder, 'node_modules'))
+  await mkdir(join(folder, 'node_modules'))
+  await symlink(root, join(folder, 'node_modules/conclave'))
   await writeFile(join(folder, file), program)
   return folder
 }

@@ -12,15 +12,20 @@ import {
   readManifest,
 } from '../support/source-files.ts'
 
-const siblings = ['storage', 'net', 'recipes', 'zookeeper', 'sim']
+const siblings = ['storage', 'net', 'recipes', 'zookeeper']
+/** The packages that have the public entries. */
+const published = ['conclave', 'adapters', 'dashboard', 'testing']
 /** The packages that a package may import, by folder names. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   core: [],
   runtime: ['core'],
   ...Object.fromEntries(siblings.map((name) => [name, ['core', 'runtime']])),
   sim: [],
-  conclave: ['core', 'runtime', ...siblings],
-  cli: ['conclave'],
+  conclave: ['core', 'runtime', 'storage', 'net', 'recipes', 'zookeeper'],
+  adapters: ['core', 'runtime', 'recipes', 'conclave'],
+  dashboard: ['core', 'runtime', 'recipes', 'conclave'],
+  testing: ['core', 'runtime', 'storage', 'net', 'recipes', 'sim', 'conclave'],
+  cli: ['conclave', 'dashboard'],
 }
 /** The external packages that a package may import. Another one needs a decision record. */
 const mayDependOn: Readonly<Record<string, readonly string[]>> = {
@@ -32,14 +37,16 @@ const mayDependOn: Readonly<Record<string, readonly string[]>> = {
     '@aws-sdk/client-s3',
     '@azure/identity',
     '@azure/storage-blob',
+    'google-auth-library',
+    'pg',
+  ],
+  adapters: [
     '@nestjs/common',
     '@nestjs/core',
     '@nestjs/schedule',
     '@opentelemetry/api',
     'fastify',
-    'google-auth-library',
     'node-cron',
-    'pg',
     'prom-client',
     'socket.io-adapter',
   ],
@@ -61,6 +68,8 @@ const testTools = [
   'vitest',
   'fast-check',
   'esbuild',
+  'fastify',
+  'prom-client',
   '@nestjs/terminus',
   'socket.io',
   'socket.io-client',
@@ -70,6 +79,11 @@ const testTools = [
   '@opentelemetry/sdk-metrics',
   '@opentelemetry/sdk-trace',
 ]
+
+/** Within `packages`, these names would load the build. Tests import the workspace instead, such as `@conclave/testing`. */
+const withoutSource = Object.entries(readManifest('packages/conclave/package.json').exports ?? {})
+  .filter(([, target]) => typeof target === 'object' && target['@conclave/source'] === null)
+  .map(([entry]) => posix.join('conclave', entry))
 
 /** Returns whether a file of the package `name` may import `target`. */
 function isAllowed(name: string, file: string, target: string): boolean {
@@ -110,14 +124,18 @@ describe('packages', () => {
       const strange = imports.filter((target) => {
         if (target.startsWith('.')) {
           const resolved = posix.join(posix.dirname(fileName), target)
-          return ![`packages/${name}/`, 'test/support/processes/', 'test/support/postgres/'].some(
-            (one) => resolved.startsWith(one),
-          )
+          const folders = [`packages/${name}/`, 'test/support/processes/', 'test/support/postgres/']
+          // Real peers are opened with the helpers of their package.
+          if (published.includes(name)) folders.push('packages/conclave/')
+          return !folders.some((one) => resolved.startsWith(one))
         }
         if (target.startsWith('node:') || testTools.includes(target)) return false
-        // Recipes need an ensemble, and are tested as applications use them.
-        if (name === 'recipes' && ownPackage(target) === 'conclave') return false
-        return ownPackage(target) !== name && !isAllowed(name, fileName, target)
+        if (withoutSource.includes(target)) return true
+        const own = ownPackage(target)
+        if (own !== undefined && published.includes(name)) return own === 'cli'
+        // These need an ensemble, and are tested as applications use them.
+        if (['recipes', 'cli'].includes(name) && published.includes(own ?? '')) return false
+        return own !== name && !isAllowed(name, fileName, target)
       })
       strays.push(...strange.map((target) => `${fileName} imports ${target}`))
     }
@@ -131,7 +149,7 @@ describe('packages', () => {
     const strays = inPackages
       .filter(
         ({ fileName }) =>
-          !/^packages\/conclave\/src\/(adapters|archive\/(clouds|postgres|sdk))\//.test(fileName),
+          !/^packages\/(adapters|conclave\/src\/archive\/(clouds|postgres|sdk))\//.test(fileName),
       )
       .filter((file) => importsOf(file).some((target) => hosts.includes(target)))
 
@@ -154,15 +172,16 @@ describe('packages', () => {
     expect(shared.map((one) => one.getText())).toEqual([])
   })
 
-  test('only conclave/testing imports @conclave/sim, and no other source imports conclave/testing', () => {
-    const isOfKit = (path: string): boolean => /^packages\/conclave\/src\/testing[./]/.test(path)
-    const loaders = inPackages
-      .filter((file) => packageOf(file.fileName) === 'conclave' && !isOfKit(file.fileName))
+  test("only the entries of conclave import the operators' tools", () => {
+    const admin = 'packages/conclave/src/admin/'
+    const entries = entriesOf('conclave')
+    const strays = inPackages
+      .filter(({ fileName }) => !fileName.startsWith(admin) && !entries.includes(fileName))
       .filter((file) =>
-        importsOf(file).some((target) => /^(@conclave\/sim|\.\/testing)\b/.test(target)),
+        importsOf(file).some((target) => posix.join(file.fileName, '..', target).startsWith(admin)),
       )
 
-    expect(loaders.map((file) => file.fileName)).toEqual([])
+    expect(strays.map((file) => file.fileName)).toEqual([])
   })
 })
 

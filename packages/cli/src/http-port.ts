@@ -5,7 +5,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { isIP, type AddressInfo } from 'node:net'
 import type { Peer } from 'conclave'
-import { dashboard } from 'conclave/dashboard'
+import { dashboard } from '@conclave/dashboard'
 import { httpHandler, type HttpHandler } from 'conclave/http'
 import { showsProxy } from 'conclave/internal'
 import type { HttpAddress } from './configuration/serve-options.ts'

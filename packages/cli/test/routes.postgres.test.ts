@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { dashboard } from 'conclave/dashboard'
+import { dashboard } from '@conclave/dashboard'
 import { appHandler } from 'conclave/http'
 import { join } from 'conclave/recipes'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'

@@ -87,7 +87,7 @@ function reportApi(isCheck: boolean, scratch: string): string[] {
     ...outdated.map((file) => `${file} is out of date: run \`npm run api\` and commit the result`),
     ...[...mentioned]
       .filter((name) => !exported.has(name))
-      .map((name) => `the API mentions the type ${name}: export it in packages/conclave/src`),
+      .map((name) => `the API mentions the type ${name}: export it from an entry`),
   ]
 }
 

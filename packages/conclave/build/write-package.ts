@@ -16,7 +16,7 @@ import {
 } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
-import { dirname, join, normalize, relative, sep } from 'node:path'
+import { basename, dirname, join, normalize, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build as bundleFiles, transform } from 'esbuild'
 import {
@@ -35,7 +35,9 @@ const root = fileURLToPath(new URL('../../../', import.meta.url))
 const dist = join(root, 'dist')
 
 interface Manifest {
-  readonly exports: Readonly<Record<string, string | { '@conclave/source': string }>>
+  readonly exports: Readonly<
+    Record<string, string | { '@conclave/source': string; default: string }>
+  >
   readonly engines: { readonly node: string }
   readonly dependencies: Readonly<Record<string, string>>
   readonly peerDependencies: Readonly<Record<string, string>>
@@ -46,9 +48,8 @@ const minNode = manifest.engines.node.replace('>=', '')
 /** The sources of the exports, by the names that they have in `dist`. */
 const entries: Record<string, string> = {}
 for (const target of Object.values(manifest.exports)) {
-  const source = typeof target === 'string' ? undefined : target['@conclave/source']
-  const name = /([\w-]+)\.ts$/.exec(source ?? '')?.[1]
-  if (source !== undefined && name !== undefined) entries[name] = join(root, source)
+  if (typeof target === 'string') continue
+  entries[basename(target.default, '.cjs')] = join(root, target['@conclave/source'])
 }
 
 const external = [

@@ -8,4 +8,4 @@ export {
   httpHandler,
   type HttpHandler,
   type HttpHandlerOptions,
-} from './admin/http/routing.ts'
+} from './http/routing.ts'

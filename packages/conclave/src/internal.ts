@@ -21,7 +21,7 @@ export {
   type ServiceReplica,
 } from './admin/backup/inspect-service.ts'
 export { openForeignJobs } from './admin/foreign-jobs.ts'
-export { connectToPeer } from './admin/http/admin-connection.ts'
-export { showsProxy } from './admin/http/local-request.ts'
+export { connectToPeer } from './http/admin-connection.ts'
+export { showsProxy } from './http/local-request.ts'
 export { openDirectChannels } from './join/direct-channels.ts'
 export { awaitStoppingClients } from './join/owned-peer.ts'

@@ -13,7 +13,7 @@ import {
 import { systemEntropy } from './platform/entropy.ts'
 import { requireSyncForInlinePeer } from './platform/restrictions.ts'
 import { WaitReports } from './platform/wait-reports.ts'
-import { recoveryOrderIn } from './admin/backup/recovery-order.ts'
+import { recoveryOrderIn } from './peer/opening/recovery-order.ts'
 import { checkDevelopmentMark, forDevelopment } from './options/development.ts'
 import {
   resolveOptions,
@@ -65,13 +65,13 @@ export async function openWith(
   const openOne = async (pausedSinceMs?: number): Promise<PeerBackend> => {
     // The engine is imported only where it runs. Usually that is the peer's thread, and not this one.
     if (resolved.discovery !== null && existsSync(recoveryOrderIn(dir))) {
-      const { recoverIfOrdered } = await import('./admin/backup/recover.ts')
+      const { recoverIfOrdered } = await import('./peer/opening/stopped-recovery.ts')
       await recoverIfOrdered(resolved)
     }
     const next = { ...resolved, pausedSinceMs }
     if (resolved.thread !== 'worker') {
       const { openHere } = await import('./peer/opening/open-here.ts')
-      const { adminHandler } = await import('./admin/http/routing.ts')
+      const { adminHandler } = await import('./http/routing.ts')
       return (await openHere(next, adminHandler)).backend
     }
     // Use a ready thread only once, because a failed attempt terminates it.

@@ -13,7 +13,7 @@ import {
   type Session,
   type Transaction,
 } from 'conclave'
-import * as kit from 'conclave/testing'
+import * as kit from '@conclave/testing'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { rejectionOf } from './local/scripted-host.ts'
 import { ensembleOptions, openPeer, temporaryFolder } from './workspace.ts'

@@ -1,5 +1,5 @@
 /** Access control lists and proofs of identity, through the public API. */
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { rejectionOf } from './local/scripted-host.ts'
 

@@ -1,15 +1,14 @@
-/** Credentials and ACLs as applications pass them: to `open`, `connect`, `join` and an adapter. */
+/** Credentials and ACLs as applications pass them: to `open`, `connect` and `join`. */
 import { writeFile } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import { inspect } from 'node:util'
 import { connect, open, type ConnectOptions, type Session } from 'conclave'
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { startApp } from '../src/adapters/hosted-app.ts'
 import { authority, certificate } from './certificates.ts'
 import { SwitchedProxy } from './remote/switched-proxy.ts'
-import { openPeer, temporaryFolder } from './workspace.ts'
+import { temporaryFolder } from './workspace.ts'
 import { served as servedInThread, servedInline as served } from './zookeeper/wire-requests.ts'
 
 const ann = { username: 'ann', password: 'f00dfeed' }
@@ -217,32 +216,5 @@ describe('join', () => {
     expect(
       inspect(all, { depth: 12, showHidden: true, getters: true, showProxy: true }),
     ).not.toContain('f00d')
-  })
-
-  test('in an adapter authenticates the sessions of a peer, and chained creates keep the ACL', async () => {
-    const peer = await openPeer({
-      id: 1,
-      dir: await temporaryFolder(),
-      ensemble: 'standalone',
-      thread: 'inline',
-    })
-    const auth = [{ scheme: 'digest', proof: 'shop:secret' }]
-    const hosted = await startApp({ path: '/shop', source: peer, join: { auth, acl } })
-    onTestFinished(() => hosted.close())
-    const session = await hosted.app.session()
-    const anyone = [{ permissions: 'r', scheme: 'world', id: 'anyone' }]
-    await session
-      .txn()
-      .check('/', 0)
-      .create('/a')
-      .create('/b', '', { acl: anyone })
-      .create('/c')
-      .commit()
-    const other = await peer.session()
-
-    await other.get('/b')
-    for (const path of ['/a', '/c'])
-      await expect(other.get(path)).rejects.toMatchObject({ code: 'NO_AUTH' })
-    await expect(join(peer, '/shop', { sasl: ann })).rejects.toThrow('needs the address of servers')
   })
 })

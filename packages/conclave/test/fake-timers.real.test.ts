@@ -2,7 +2,7 @@
 import { mock } from 'node:test'
 import { open } from 'conclave'
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { temporaryFolder } from './workspace.ts'
 

@@ -1,6 +1,6 @@
 /** The values that `conclave` and its subpaths export. `docs/api` has the types too. */
 import * as conclave from 'conclave'
-import * as testing from 'conclave/testing'
+import * as testing from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 test('conclave exports only these values', () => {

@@ -10,7 +10,7 @@ import {
   Semaphore,
   type App,
 } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { SharedPeerState } from '../src/thread/messages/shared-state.ts'
 import { ManualClock } from './manual-clock.ts'

@@ -1,6 +1,6 @@
 /** Sessions with `readOnly`, which work without a quorum. */
 import type { ReadResult } from 'conclave'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { rejectionOf } from './local/scripted-host.ts'
 

@@ -1,6 +1,6 @@
 /** Watches that resume after a given zxid. */
 import type { Change, Watch, Zxid } from 'conclave'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 
 /** Takes the next changes, as text. */

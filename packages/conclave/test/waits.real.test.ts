@@ -1,7 +1,7 @@
 /** Calls that wait for a peer or a server say why. platform/wait-reports.test.ts has the times. */
 import { connect, open, share, type OpenOptions } from 'conclave'
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { CoordinationError } from '@conclave/core'
 import { machineClock } from '@conclave/runtime'

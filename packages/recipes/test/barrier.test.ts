@@ -1,5 +1,5 @@
 import { Barrier } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf } from './members-of.ts'
 

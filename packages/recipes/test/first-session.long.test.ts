@@ -1,6 +1,6 @@
 /** Calls that precede the first session of an app, as in a framework's start hook at the first deploy. */
 import { isWaitTimeout, join, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 type Calls = Record<string, (app: App, call?: { timeoutMs: number }) => Promise<unknown>>

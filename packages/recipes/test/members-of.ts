@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { join, Lock, type App, type JoinOptions } from 'conclave/recipes'
-import type { TestEnsemble } from 'conclave/testing'
+import type { TestEnsemble } from '@conclave/testing'
 
 /** A process of a service, with what its `onError` has received. */
 export interface Member {

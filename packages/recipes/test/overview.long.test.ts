@@ -1,5 +1,5 @@
 import { Election, join, Lock, overview, ReadWriteLock, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { sessionsOf } from './sessions-of.ts'
 

@@ -1,5 +1,5 @@
 import type { Session } from 'conclave'
-import type { TestEnsemble } from 'conclave/testing'
+import type { TestEnsemble } from '@conclave/testing'
 
 /** Opens a session on each of three peers. */
 export async function sessionsOf(group: TestEnsemble): Promise<[Session, Session, Session]> {

@@ -6,17 +6,11 @@ import type { MemberAddress, Timing } from '@conclave/core/internal'
 import { MemoryNetwork } from '@conclave/net'
 import { Random } from '@conclave/sim'
 import type { CoordinationError, EnsembleDiscovery, Session, Status } from 'conclave'
-import { checkHistory } from '../../../packages/conclave/src/testing/check-history.ts'
-import {
-  memoryHost,
-  replicaOptions,
-} from '../../../packages/conclave/src/testing/ensemble-options.ts'
-import { Recorder } from '../../../packages/conclave/src/testing/recorder.ts'
-import {
-  TestMember,
-  type MemberDependencies,
-} from '../../../packages/conclave/src/testing/test-member.ts'
-import { VirtualTime } from '../../../packages/conclave/src/testing/virtual-time.ts'
+import { checkHistory } from '../../../packages/testing/src/check-history.ts'
+import { memoryHost, replicaOptions } from '../../../packages/testing/src/ensemble-options.ts'
+import { Recorder } from '../../../packages/testing/src/recorder.ts'
+import { TestMember, type MemberDependencies } from '../../../packages/testing/src/test-member.ts'
+import { VirtualTime } from '../../../packages/testing/src/virtual-time.ts'
 import { Delays } from './delays.ts'
 import { Oracle, viewOf } from './oracle.ts'
 import { Stall } from './stalls.ts'

@@ -9,10 +9,10 @@ import type { PeerOptions } from '../../../packages/conclave/src/options/options
 import {
   memoryHost,
   resolveEnsembleOptions,
-} from '../../../packages/conclave/src/testing/ensemble-options.ts'
-import { Recorder } from '../../../packages/conclave/src/testing/recorder.ts'
-import { TestMember, type Inside } from '../../../packages/conclave/src/testing/test-member.ts'
-import { VirtualTime } from '../../../packages/conclave/src/testing/virtual-time.ts'
+} from '../../../packages/testing/src/ensemble-options.ts'
+import { Recorder } from '../../../packages/testing/src/recorder.ts'
+import { TestMember, type Inside } from '../../../packages/testing/src/test-member.ts'
+import { VirtualTime } from '../../../packages/testing/src/virtual-time.ts'
 
 export interface Shape {
   readonly peerCount: number

@@ -23,7 +23,7 @@ import type { StartedPeer } from '../../../packages/conclave/src/peer/start-peer
 import { openZooKeeperPort } from '../../../packages/conclave/src/peer/ports/zookeeper-port.ts'
 import { RemoteSession } from '../../../packages/conclave/src/session/remote/remote-session.ts'
 import { ApplicationSession } from '../../../packages/conclave/src/session/application-session.ts'
-import { PeerClock } from '../../../packages/conclave/src/testing/peer-clock.ts'
+import { PeerClock } from '../../../packages/testing/src/peer-clock.ts'
 
 /**
  * `port` is `zk://` with all peers. `socket` is `unix:` and `share()`: the member's own peer, which counts its writes.

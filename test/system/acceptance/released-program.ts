@@ -13,7 +13,7 @@ import { lastRelease, releaseFolder, type Version } from '../../support/releases
 
 interface Manifest {
   readonly name: string
-  readonly exports: Readonly<Record<string, { readonly '@conclave/source'?: string }>>
+  readonly exports?: Readonly<Record<string, { readonly '@conclave/source'?: string | null }>>
 }
 
 /**
@@ -25,10 +25,13 @@ const releasedPackages = (directory: string): Plugin => ({
   setup(bundling) {
     bundling.onResolve({ filter: /^(conclave|@conclave\/[a-z]+)(\/|$)/ }, ({ path, kind }) => {
       const [, name = '', subpath = ''] = /^(conclave|@conclave\/[a-z]+)(.*)$/.exec(path) ?? []
-      const folder = join(directory, 'packages', name.replace('@conclave/', ''))
-      const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest
-      const source = manifest.exports[`.${subpath}`]?.['@conclave/source']
-      if (source !== undefined) return { path: join(folder, source) }
+      const workspace = join(directory, 'packages', name.replace('@conclave/', ''))
+      // Only the root names the public entries that other workspaces implement.
+      for (const folder of name === 'conclave' ? [workspace, directory] : [workspace]) {
+        const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest
+        const source = manifest.exports?.[`.${subpath}`]?.['@conclave/source']
+        if (typeof source === 'string') return { path: join(folder, source) }
+      }
       if (kind === 'dynamic-import') return { path, namespace: 'missing' }
       throw new Error(`the release has no ${path}`)
     })

@@ -6,7 +6,7 @@ import { CoordinationError, type Call } from '@conclave/core'
 import { differs } from '@conclave/core/internal'
 import { protocolVersions } from '@conclave/net'
 import { machineClock } from '@conclave/runtime'
-import { HostRequests } from '../admin/http/host-requests.ts'
+import { HostRequests } from '../http/host-requests.ts'
 import type { PeerOptions } from '../options/options.ts'
 import {
   registryForm,

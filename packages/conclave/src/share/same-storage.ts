@@ -2,7 +2,7 @@
 import type { Call } from '@conclave/core'
 import { IdentityCheck, overdueMs } from '@conclave/core/internal'
 import { machineClock, sleep } from '@conclave/runtime'
-import { usingLocation } from '../admin/backup/using-archive.ts'
+import { usingLocation } from '../archive/using-archive.ts'
 import { routeOf } from '../archive/origin.ts'
 import type { ArchiveLocation } from '../archive/url/archive-options.ts'
 

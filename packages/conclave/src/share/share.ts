@@ -55,7 +55,7 @@ import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait
 import { ApplicationSession } from '../session/application-session.ts'
 import { attempt } from '../session/attempt.ts'
 import { openRemoteSession } from '../session/remote/connect.ts'
-import { HostRequests } from '../admin/http/host-requests.ts'
+import { HostRequests } from '../http/host-requests.ts'
 import { PeerKeeper } from './peer-keeper.ts'
 import { checkSameService } from './same-service.ts'
 import { SharedInspection } from './shared-inspection.ts'

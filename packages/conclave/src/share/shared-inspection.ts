@@ -13,7 +13,7 @@ import {
 } from '../peer/monitoring/inspection.ts'
 import type { Status } from '../peer/api/peer.ts'
 import type { Metrics } from '../peer/monitoring/metrics.ts'
-import type { HostRequests } from '../admin/http/host-requests.ts'
+import type { HostRequests } from '../http/host-requests.ts'
 import type { PeerKeeper } from './peer-keeper.ts'
 
 /** The query timeout: enough for a typical move of the peer, and below Prometheus' scrape timeout of 10 s. */

@@ -1,7 +1,7 @@
 /** Adapters, probes and metrics of a process without a peer. */
-import { conclave } from 'conclave/fastify'
+import { conclave } from '@conclave/adapters/fastify'
 import { appHandler, httpHandler } from 'conclave/http'
-import { instrument, register } from 'conclave/metrics'
+import { instrument, register } from '@conclave/adapters/metrics'
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics'
 import Fastify from 'fastify'
 import { Registry } from 'prom-client'

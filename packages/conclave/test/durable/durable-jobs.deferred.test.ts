@@ -1,5 +1,5 @@
 /** The option `durable` of `once`, jobs, stored schedules and node-cron. */
-import { runCoordinator } from 'conclave/node-cron'
+import { runCoordinator } from '@conclave/adapters/node-cron'
 import { Once, type App, type JobOptions } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 import { ending, service, unsaved } from './service.ts'

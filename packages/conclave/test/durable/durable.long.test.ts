@@ -1,7 +1,7 @@
 /** `app.durable` and its endings. */
 import type { Session } from 'conclave'
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ending, service, unsaved } from './service.ts'
 

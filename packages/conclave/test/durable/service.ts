@@ -1,7 +1,7 @@
 /** Three replicas in virtual time, with a bucket that a test can take down. */
 import { messageOf } from '@conclave/core/internal'
 import { join, type App } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { onTestFinished } from 'vitest'
 
 export const unsaved = { code: 'TIMEOUT', outcome: 'unknown' }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { foreignChange } from '../../src/admin/http/foreign-change.ts'
+import { foreignChange } from '../../src/http/foreign-change.ts'
 
 const problemOf = (headers: Readonly<Record<string, string>>): string | undefined =>
   foreignChange((name) => headers[name])

@@ -1,5 +1,5 @@
 /** What every peer knows of the others, and of the sessions that the ensemble has lost. */
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { OtherPeers } from '../../src/peer/monitoring/other-peers.ts'
 import type { PeerMember, PeerReport } from '../../src/peer/api/peer.ts'

@@ -7,10 +7,10 @@ import {
   type Peer,
   type SharedPeer,
 } from 'conclave'
-import { dashboard } from 'conclave/dashboard'
-import type { ConclavePluginOptions, HostedAppOptions } from 'conclave/fastify'
+import { dashboard } from '@conclave/dashboard'
+import type { ConclavePluginOptions, HostedAppOptions } from '@conclave/adapters/fastify'
 import { httpHandler } from 'conclave/http'
-import type { NestThrottlerStorage, nestThrottlerStorage } from 'conclave/stores'
+import type { NestThrottlerStorage, nestThrottlerStorage } from '@conclave/adapters/stores'
 import type { FastifyInstance } from 'fastify'
 import { expect, expectTypeOf, test } from 'vitest'
 

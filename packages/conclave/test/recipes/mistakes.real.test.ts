@@ -1,6 +1,6 @@
 /** What a mistaken call, or a hot reload, is told. */
 import { join, type App, type JoinOptions } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { temporaryFolder } from '../workspace.ts'
 

@@ -1,6 +1,6 @@
 /** Quotas, as sessions set and read them. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { rejectionOf } from '../local/scripted-host.ts'
 

@@ -1,7 +1,7 @@
 /** `join` with the options of a peer: what the app owns, in which order that closes, and what a signal does. */
 import { open, share, type Peer } from 'conclave'
 import { join, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { ServiceProcess } from '../../../../test/support/processes/service-process.ts'

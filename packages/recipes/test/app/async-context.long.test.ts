@@ -1,7 +1,7 @@
 /** A loop that a request happens to start must not stay in its async context, where each of its steps would join that request's trace. */
 import { AsyncLocalStorage, createHook } from 'node:async_hooks'
 import type { App, Channels, DirectChannels } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { MemoryOutbox } from '../../../../test/support/postgres/memory-outbox.ts'
 import { memberOf } from '../members-of.ts'

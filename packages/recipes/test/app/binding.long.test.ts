@@ -1,7 +1,7 @@
 /** The callback of an owner writes only in the session in which it owns. */
 import { CoordinationError } from 'conclave'
 import { join, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

@@ -1,7 +1,7 @@
 /** Thousands of calls at once: they are paced in their order, and refused before they fill the memory. */
 import { declareMemoryLimit } from '@conclave/runtime'
 import type { App } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
 

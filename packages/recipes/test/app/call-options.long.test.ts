@@ -1,7 +1,7 @@
 /** An owner is valid as the options of every call. Any other unknown key is refused. */
 import type { Call } from 'conclave'
 import { join, type App } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
 

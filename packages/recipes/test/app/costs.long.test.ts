@@ -1,6 +1,6 @@
 /** How many requests the recipes send. Counted in the history of the test kit, so no time is measured. */
 import { join, Lock, ReadWriteLock, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { keepZnodes } from '../members-of.ts'
 

@@ -1,5 +1,5 @@
 import { join, Partitioner, Schedule, Value } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 /** Fails to report an error, as a program does whose own logger is broken. */

@@ -1,6 +1,6 @@
 import type { Peer, Session } from 'conclave'
 import { join, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, onTestFinished, test } from 'vitest'
 
 /** Joins on a peer, and notes the sessions that are opened. */

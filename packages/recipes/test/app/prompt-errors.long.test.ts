@@ -1,6 +1,6 @@
 /** Calls of an app that cannot succeed say so at once, and not by waiting or by doing something else. */
 import type { App } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { hang, memberOf } from '../members-of.ts'
 

@@ -1,7 +1,7 @@
 /** Every reading call of `App` that asks the ensemble ends with `TIMEOUT` after its `timeoutMs`, and with `ABORTED` after its signal. */
 import type { ReadOptions } from 'conclave'
 import { join, type App } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 const read = 'linearizable'

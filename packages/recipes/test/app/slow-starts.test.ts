@@ -1,5 +1,5 @@
 /** A callback of `lead` that returns after more than a second. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, onTestFinished, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

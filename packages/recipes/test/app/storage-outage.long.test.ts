@@ -1,7 +1,7 @@
 /** What the calls of an app do once its session knows of an outage of the shared storage. */
 import type { Session } from 'conclave'
 import { join, type DirectMap } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, onTestFinished, test } from 'vitest'
 
 const cause = 'cannot use postgres://db.internal/shop: the server is down'

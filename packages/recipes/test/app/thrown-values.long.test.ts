@@ -1,5 +1,5 @@
 /** Work continues, and reports, whatever its function throws or returns. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, onTestFinished, test } from 'vitest'
 import { hang, memberOf } from '../members-of.ts'
 

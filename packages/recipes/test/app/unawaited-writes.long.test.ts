@@ -1,6 +1,6 @@
 /** An ownership ends only after the writes that its callback has begun, even if nobody awaits them. */
 import { Counter, Lock, Once, Value, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { hang, keepZnodes, memberOf, serve } from '../members-of.ts'
 

@@ -1,6 +1,6 @@
 /** Work that is overdue, stuck or failing reaches `onError` and `health().works`, and leaves `health().ok` alone. */
 import type { App } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { hang, memberOf, serve } from '../members-of.ts'
 

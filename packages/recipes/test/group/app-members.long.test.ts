@@ -1,6 +1,6 @@
 /** The members of an app, and what follows them or a value, across sessions and until the app closes. */
 import { join } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 async function appOn(group: TestEnsemble, id: number, address?: string) {

@@ -1,6 +1,6 @@
 import type { CoordinationError } from 'conclave'
 import { Group, type MemberChange } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 
 const path = '/billing/members'

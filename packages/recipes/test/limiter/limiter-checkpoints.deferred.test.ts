@@ -1,6 +1,6 @@
 /** The counts of a limiter with `exact: false` outlast the retention of its topic. Times are virtual. */
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 test('a new process counts each take of a long window once, after short windows have filled the topic', async () => {

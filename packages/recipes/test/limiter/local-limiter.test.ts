@@ -1,6 +1,6 @@
 /** Limiters with `exact: false`, and what both kinds can do besides taking. Times are virtual. */
 import { join, type App, type Limiter } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { seededEntropy } from '../seeded-entropy.ts'
 

@@ -1,5 +1,5 @@
 import type { App } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { TableLease } from '../../src/lock/table/table-lease.ts'
 import { memberOf, serve } from '../members-of.ts'

@@ -1,7 +1,7 @@
 /** What owners and the members that wait do if somebody deletes the znodes of a recipe, for example with `conclave rm`. */
 import type { Session } from 'conclave'
 import { Once, Partitioner, Schedule, type Owner } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { sessionsOf } from '../sessions-of.ts'
 

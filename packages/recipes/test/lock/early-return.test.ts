@@ -1,6 +1,6 @@
 /** `awaitRelease: false`: what a call no longer waits for, and what stays as it is. */
 import { join, type App, type LockRunCall, type Owner } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
 

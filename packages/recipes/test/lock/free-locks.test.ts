@@ -1,5 +1,5 @@
 /** Locks that nobody else wants: their tokens, and how their owners learn of a forced release. */
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { keepZnodes, memberOf, type Member } from '../members-of.ts'
 

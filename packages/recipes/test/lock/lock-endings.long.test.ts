@@ -1,7 +1,7 @@
 /** Tries, holders and timeouts of an app's locks. The table of the contract is in test/simulated/recipes/contract.deferred.test.ts. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { isWaitTimeout, Lock, type App } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { hang, memberOf, serve } from '../members-of.ts'
 

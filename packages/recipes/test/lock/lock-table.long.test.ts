@@ -1,7 +1,7 @@
 /** The lock table, as its users meet it: limits, ACLs, other classes, and dumps. test/simulated/locks has its faults. */
 import { dump } from 'conclave/backup'
 import { join, Lock } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test, vi } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

@@ -1,6 +1,6 @@
 import { CoordinationError, type Session } from 'conclave'
 import { Lock, type HeldLock } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { sessionsOf } from '../sessions-of.ts'
 

@@ -1,7 +1,7 @@
 /** A call whose lock was lost rejects, and one whose signal has only aborted does not. */
 import { inspect } from 'node:util'
 import { Lock, type App, type HeldLock } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
 

@@ -1,6 +1,6 @@
 /** A new owner sees all that was acknowledged before its predecessor's release. The workload `visibility` adds faults. */
 import { join, Lock, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 function replicasOf(group: TestEnsemble): Promise<[App, App]> {

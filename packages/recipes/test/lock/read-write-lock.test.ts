@@ -1,5 +1,5 @@
 import { ReadWriteLock, type HeldLock, type LockSide } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { sessionsOf } from '../sessions-of.ts'
 

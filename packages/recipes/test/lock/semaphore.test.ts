@@ -1,5 +1,5 @@
 import { Semaphore, type HeldLock } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { sessionsOf } from '../sessions-of.ts'
 

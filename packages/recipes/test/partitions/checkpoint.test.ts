@@ -1,5 +1,5 @@
 import type { PartitionOwner } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
 

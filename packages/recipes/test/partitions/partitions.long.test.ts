@@ -1,6 +1,6 @@
 import type { CoordinationError, Session } from 'conclave'
 import { join, Partitioner, type PartitionOwner } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 
 const path = '/billing/partitions/streams'

@@ -1,5 +1,5 @@
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 import { seededEntropy } from '../seeded-entropy.ts'

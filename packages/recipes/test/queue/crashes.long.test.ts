@@ -1,6 +1,6 @@
 /** Crashes have a budget of their own. */
 import type { QueueJob } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { hang, memberOf, serve } from '../members-of.ts'
 import { layout, memberOn, none, numbered } from './helpers.ts'

@@ -1,6 +1,6 @@
 /** The option `retry` of a queue, and `runAt` of a job. Times are virtual. */
 import type { QueueJob } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

@@ -1,5 +1,5 @@
 import type { AddedJob, App, Queue } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test, vi } from 'vitest'
 import { QueueLink } from '../../src/queue/calls/queue-link.ts'
 import { read } from '../../src/queue/writing/readings.ts'

@@ -1,5 +1,5 @@
 /** An empty queue costs almost nothing, a deleted one nothing, and paging is linear. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { hang, memberOf } from '../members-of.ts'
 import { createInFormat1, layout, none, numbered, range } from './helpers.ts'

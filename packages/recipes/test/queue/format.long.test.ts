@@ -1,5 +1,5 @@
 /** The stored format is for ever. These znodes are written out, so that a change of the code cannot change them too. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { QueueLayout } from '../../src/queue/format/layout.ts'
 import { memberOf } from '../members-of.ts'

@@ -1,7 +1,7 @@
 /** Groups take turns, and their limits hold in all processes together. */
 import { CoordinationError } from 'conclave'
 import type { Queue, QueueJob, QueueLimits } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { laneOf, windowName } from '../../src/queue/format/lanes.ts'
 import { hang, memberOf } from '../members-of.ts'

@@ -1,5 +1,5 @@
 import { join, type App } from 'conclave/recipes'
-import type { TestEnsemble } from 'conclave/testing'
+import type { TestEnsemble } from '@conclave/testing'
 import { onTestFinished } from 'vitest'
 import { bucketsOf, QueueLayout } from '../../src/queue/format/layout.ts'
 import type { Member } from '../members-of.ts'

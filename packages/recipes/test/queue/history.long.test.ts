@@ -1,6 +1,6 @@
 /** History gives way to work, and no failed job vanishes in silence. */
 import type { App, QueueJob } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { formatBatch } from '../../src/queue/format/job-batch.ts'
 import { keepFailedMs } from '../../src/queue/life/retention.ts'

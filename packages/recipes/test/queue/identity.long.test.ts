@@ -1,7 +1,7 @@
 /** A job's result, context and id are its own. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Queue } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { memberOf } from '../members-of.ts'
 import { layout, memberOn, none, range } from './helpers.ts'

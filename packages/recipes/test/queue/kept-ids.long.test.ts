@@ -1,6 +1,6 @@
 /** An id that a caller has given stays for the time that was asked, even when its job has to give way. */
 import type { App, Queue } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 import { layout, none, range } from './helpers.ts'

@@ -1,7 +1,7 @@
 /** Limits and order hold, and nothing is stuck in silence. */
 import type { Session } from 'conclave'
 import type { QueueJob } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { QueueState } from '../../src/queue/queue-state.ts'
 import { StartPacer } from '../../src/queue/working/start-pacer.ts'

@@ -1,6 +1,6 @@
 /** The calls with which an operator finds jobs, and changes many at once. */
 import type { JobListOptions, ListedJob, Queue } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test, vi } from 'vitest'
 import { openQueue } from '../../src/queue/calls/open-queue.ts'
 import { countDoneJobs } from '../../src/queue/reading/inspection.ts'

@@ -1,5 +1,5 @@
 /** Processes with a link to an outbox table in memory. */
-import type { TestEnsemble } from 'conclave/testing'
+import type { TestEnsemble } from '@conclave/testing'
 import type { Carrier, MemoryOutbox } from '../../../../test/support/postgres/memory-outbox.ts'
 import { join } from '../../src/app/join.ts'
 import type { Queue } from '../../src/app/queues.ts'

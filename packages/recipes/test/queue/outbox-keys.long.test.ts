@@ -1,5 +1,5 @@
 /** Which rows of the outbox are sealed, and which service can open them. */
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { MemoryOutbox, type QueuedRow } from '../../../../test/support/postgres/memory-outbox.ts'
 import { findForeignRows } from '../../src/queue/outbox/foreign-rows.ts'

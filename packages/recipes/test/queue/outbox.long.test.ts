@@ -1,6 +1,6 @@
 /** Jobs that are added with `tx`, on a table in memory. The package `conclave` tests the SQL. */
 import { overview } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { MemoryOutbox } from '../../../../test/support/postgres/memory-outbox.ts'
 import type { AddOptions } from '../../src/queue/types.ts'

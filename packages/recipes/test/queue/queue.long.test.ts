@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import type { QueueJob } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
 import { none, range } from './helpers.ts'

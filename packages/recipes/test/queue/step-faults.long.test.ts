@@ -1,7 +1,7 @@
 /** Steps and signals under crashes, deploys, lost sessions and full queues. The queue's simulation mixes these at random. */
 import { Buffer } from 'node:buffer'
 import type { QueueJob } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test, vi } from 'vitest'
 import { hang, memberOf, serve } from '../members-of.ts'
 import { entriesOf, layout, memberOn, none, numbered, range } from './helpers.ts'

@@ -1,6 +1,6 @@
 /** Steps, sleeps and signals, while nothing fails but the job's own function. */
 import type { App, QueueJob } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 import { entriesOf, none, numbered, range } from './helpers.ts'

@@ -8,7 +8,7 @@ import {
 } from '@opentelemetry/core'
 import { TracerProvider, type ReadableSpan } from '@opentelemetry/sdk-trace'
 import type { App, QueueJob } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, onTestFinished, test } from 'vitest'
 import { MemoryOutbox } from '../../../../test/support/postgres/memory-outbox.ts'
 import { join } from '../../src/app/join.ts'

@@ -1,5 +1,5 @@
 /** `app.job`, in a process that does not run the job. Times are virtual. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

@@ -1,7 +1,7 @@
 /** Retries, time limits, requests, pauses and the history of jobs. Virtual time begins at 22:13:20. */
 import { CoordinationError, type Session, type Transaction } from 'conclave'
 import { JobControl, Schedule, type JobOptions, type JobRun } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { hang, memberOf, serve } from '../members-of.ts'
 

@@ -1,6 +1,6 @@
 /** Jobs whose schedule, or whose clock, is another one than when they ran last. Virtual time begins at 22:13:20. */
 import type { JobOptions, When } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

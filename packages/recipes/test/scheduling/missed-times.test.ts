@@ -1,6 +1,6 @@
 /** What happens to the time of a nightly job that passes during downtime, or during a pause. */
 import type { App, JobOptions, JobRun } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

@@ -1,6 +1,6 @@
 /** A job whose record an operator deletes. */
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 test.each([

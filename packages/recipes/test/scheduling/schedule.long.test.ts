@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Session } from 'conclave'
 import { Schedule, type JobFunction, type ScheduleOptions, type When } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 
 const path = '/billing/jobs/report'

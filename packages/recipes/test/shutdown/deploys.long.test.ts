@@ -1,6 +1,6 @@
 /** What an orderly close does to the runs and calls that it meets, and what ends with an owner or a time limit. */
 import { isWaitTimeout, type App, type JobRun, type Owner } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
 

@@ -1,6 +1,6 @@
 /** How long a stop signal holds back the application's cleanup, such as the `close` event of its server. */
 import type { App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

@@ -1,5 +1,5 @@
 /** The locks that a shutdown still grants, and those that it does not wait for. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

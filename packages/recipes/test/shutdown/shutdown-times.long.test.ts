@@ -1,6 +1,6 @@
 /** When each step of a shutdown ends, as an application sees it. */
 import type { CloseOptions } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { hang, memberOf } from '../members-of.ts'
 

@@ -1,6 +1,6 @@
 /** What functions can do while their work stops or their app closes. */
 import { join, type App, type Work } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
 

@@ -1,6 +1,6 @@
 /** A session over the wire gives up its close after its own timeout, which can be shorter than that of its app. */
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 test('an app whose session ends without an answer closes, and tells onError once', async () => {

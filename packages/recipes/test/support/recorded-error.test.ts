@@ -1,5 +1,5 @@
 /** What the record of a run keeps of its error. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { recordedError } from '../../src/support/recorded-error.ts'
 import { memberOf } from '../members-of.ts'

@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm'
 import { isDeepStrictEqual } from 'node:util'
 import { Group, type App, type QueueJob } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'

@@ -1,6 +1,6 @@
 /** Direct maps, as applications use them. Times are virtual. test/system/acceptance/direct-maps has real processes. */
 import { join, type App, type DirectMap, type DirectMapOptions } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

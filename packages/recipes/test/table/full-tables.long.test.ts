@@ -1,6 +1,6 @@
 /** Maps and limiters at their limits. Times are virtual. */
 import { join, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 function appsOf(group: TestEnsemble): Promise<App[]> {

@@ -1,7 +1,7 @@
 /** `getOrSet` of both kinds of map. Times are virtual. The simulation's workload `get-or-set` adds faults. */
 import { CoordinationError } from 'conclave'
 import { join, type App, type MapOptions, type SharedMap } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { hang } from '../members-of.ts'

@@ -9,7 +9,7 @@ import {
 } from '@conclave/core/internal'
 import { CoordinationError, type Session } from 'conclave'
 import { join, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { seededEntropy } from '../seeded-entropy.ts'

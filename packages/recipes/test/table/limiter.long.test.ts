@@ -1,6 +1,6 @@
 /** Limiters, as applications use them. Times are virtual. */
 import { join, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 function appsOf(group: TestEnsemble): Promise<App[]> {

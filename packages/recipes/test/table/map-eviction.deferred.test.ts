@@ -1,6 +1,6 @@
 /** Maps with `evict: true`. Times are virtual. */
 import { join, type MapOptions, type SharedMap } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { chunkSizeOf } from '../../src/table/cursor.ts'
 

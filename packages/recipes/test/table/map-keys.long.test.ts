@@ -1,6 +1,6 @@
 /** Keys by prefix, `take`, `ttl`, and reads behind writes that nobody awaits. Times are virtual. */
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test, vi } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

@@ -1,6 +1,6 @@
 /** Maps, as applications use them. Times are virtual. */
 import { join, type App, type SharedMap } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test, vi } from 'vitest'
 
 /** Returns an app at each peer. Their clocks are wrong by hours. */

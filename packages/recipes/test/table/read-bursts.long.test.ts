@@ -1,6 +1,6 @@
 /** More reads of a map at once than it has in flight. Times are virtual. */
 import type { UnorderedReads } from '@conclave/core/internal'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test, vi } from 'vitest'
 import { SharedMap } from '../../src/map/shared-map.ts'
 import { memberOf } from '../members-of.ts'

@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import { earliestExpiryAfter, formatBounds, parseBounds } from '@conclave/core/internal'
 import type { Session } from 'conclave'
 import { join } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 

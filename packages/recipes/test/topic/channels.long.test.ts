@@ -1,7 +1,7 @@
 /** Channels, as applications use them. Times are virtual. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { join, type App, type Channels } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { hang, memberOf } from '../members-of.ts'
 import { numbers } from './events-of.ts'

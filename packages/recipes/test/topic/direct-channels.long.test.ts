@@ -1,6 +1,6 @@
 /** Direct channels, as applications use them. Times are virtual. test/simulated/channels has random faults. */
 import { join, type App, type DirectChannels } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { hang, memberOf } from '../members-of.ts'
 

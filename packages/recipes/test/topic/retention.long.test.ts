@@ -1,4 +1,4 @@
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { topicAt } from '../../src/topic/inspection.ts'
 import { memberOf } from '../members-of.ts'

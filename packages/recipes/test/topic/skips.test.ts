@@ -1,4 +1,4 @@
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 import { messagesOf } from './events-of.ts'

@@ -1,6 +1,6 @@
 import { CoordinationError } from 'conclave'
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { maxSentBytes } from '../../src/topic/limits.ts'
 import { memberOf } from '../members-of.ts'

@@ -1,6 +1,6 @@
 /** Writers of one counter or value take turns, so that none starves. Times are virtual. */
 import { join, type App } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, test, vi } from 'vitest'
 
 const tickets = '/shop/counters/n/writers'

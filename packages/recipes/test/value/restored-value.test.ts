@@ -1,6 +1,6 @@
 /** A value whose app survives a restore. A second ensemble with a shorter history stands for the restored one. */
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 
 const cases = [false, true].flatMap((large) => [1, 10].map((count) => ({ large, count })))

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { CoordinationError, type Session } from 'conclave'
 import { join, Value } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { memberOf } from '../members-of.ts'
 

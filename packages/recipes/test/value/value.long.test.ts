@@ -1,6 +1,6 @@
 import { CoordinationError } from 'conclave'
 import { Counter, Value } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 
 const path = '/billing/values/rate'

@@ -9,12 +9,9 @@ import {
   type Reopening,
 } from '@conclave/core/internal'
 import type { Dependencies } from '../../../../packages/conclave/src/peer/start-peer.ts'
-import { memoryHost } from '../../../../packages/conclave/src/testing/ensemble-options.ts'
-import {
-  archiveIn,
-  memoryBackup,
-} from '../../../../packages/conclave/src/testing/memory-archive.ts'
-import { MemoryDisk } from '../../../../packages/conclave/src/testing/memory-disk.ts'
+import { memoryHost } from '../../../../packages/testing/src/ensemble-options.ts'
+import { archiveIn, memoryBackup } from '../../../../packages/testing/src/memory-archive.ts'
+import { MemoryDisk } from '../../../../packages/testing/src/memory-disk.ts'
 import type { Bucket } from '../archive/bucket.ts'
 import type { Policy, Replica, World } from '../world.ts'
 import { factsOf, isClosing, Referee } from './referee.ts'

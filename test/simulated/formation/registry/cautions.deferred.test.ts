@@ -1,6 +1,6 @@
 /** U11, and the last check of the chain (B1). conclave/test/backup/remedies.real.test.ts has the remedies that need files. */
 import { describe, expect, test } from 'vitest'
-import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import { memoryBackup } from '../../../../packages/testing/src/memory-archive.ts'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { Bucket } from '../archive/bucket.ts'
 import { Service, type Pod } from '../recovery/service.ts'

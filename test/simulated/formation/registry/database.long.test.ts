@@ -1,6 +1,6 @@
 /** U16: the place is a database, which restarts, goes back in time, is emptied and is copied. The warden fails a run at any overlap. */
 import { describe, expect, test } from 'vitest'
-import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import { memoryBackup } from '../../../../packages/testing/src/memory-archive.ts'
 import { Bucket } from '../archive/bucket.ts'
 import { factsOf } from '../recovery/referee.ts'
 import { Service } from '../recovery/service.ts'

@@ -1,8 +1,8 @@
 /** A service whose option `ensemble` is the URL of its bucket, and what its scenarios and random runs do to it. */
 import type { Head } from '@conclave/core/internal'
 import { entriesFolder, type MemoryObjectStore } from '@conclave/storage'
-import { memoryHost } from '../../../../packages/conclave/src/testing/ensemble-options.ts'
-import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import { memoryHost } from '../../../../packages/testing/src/ensemble-options.ts'
+import { memoryBackup } from '../../../../packages/testing/src/memory-archive.ts'
 import { Auditor } from '../archive/auditor.ts'
 import { Bucket, type Outage } from '../archive/bucket.ts'
 import { DurableWork } from '../archive/durable-work.ts'

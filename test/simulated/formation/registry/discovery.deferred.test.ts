@@ -1,6 +1,6 @@
 /** U3, U4, U5 and U6: how replicas find each other through a registry, and what that costs. */
 import { describe, expect, test } from 'vitest'
-import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import { memoryBackup } from '../../../../packages/testing/src/memory-archive.ts'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { factsOf } from '../recovery/referee.ts'
 import type { Pod } from '../recovery/service.ts'

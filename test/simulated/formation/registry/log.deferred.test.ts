@@ -1,7 +1,7 @@
 /** What the replicas log in an outage, and that ordinary operations log nothing. */
 import { rewoundHead } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
-import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import { memoryBackup } from '../../../../packages/testing/src/memory-archive.ts'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { Bucket } from '../archive/bucket.ts'
 import { Service, type Pod } from '../recovery/service.ts'

@@ -5,7 +5,7 @@ import type { Archive } from '@conclave/storage'
 import type { ArchiveLocation } from '../../archive/url/archive-options.ts'
 import { skipsVerification } from '../../archive/url/postgres-options.ts'
 import { refuseAborted } from '../../platform/cancellation.ts'
-import { usingArchive } from './using-archive.ts'
+import { usingArchive } from '../../archive/using-archive.ts'
 
 /** One test of `checkBackup`. */
 export interface BackupCheck {

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { mailboxAddressOf, messageOf } from '@conclave/core/internal'
 import { ClientTunnel } from '../../client/client-tunnel.ts'
-import { locationOf } from './using-archive.ts'
+import { locationOf } from '../../archive/using-archive.ts'
 
 /** The result of `checkMailbox`. */
 export interface MailboxCheck {

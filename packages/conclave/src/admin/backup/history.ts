@@ -38,7 +38,7 @@ import {
   type StoredChain,
 } from '@conclave/storage'
 import { systemEntropy } from '../../platform/entropy.ts'
-import { usingArchive } from './using-archive.ts'
+import { usingArchive } from '../../archive/using-archive.ts'
 
 /** A snapshot, and the log that continues it. The data can be restored to any time of its span. */
 export interface BackupSpan {

@@ -4,7 +4,7 @@ import { formatAddress, profileOf, type Head, type Registration } from '@conclav
 import { machineClock } from '@conclave/runtime'
 import { Registry, type Archive } from '@conclave/storage'
 import { discoveryOption } from '../../options/discovery-options.ts'
-import { usingArchive } from './using-archive.ts'
+import { usingArchive } from '../../archive/using-archive.ts'
 
 /** A replica in the result of `inspectService`. */
 export interface ServiceReplica {

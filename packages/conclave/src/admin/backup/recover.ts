@@ -3,10 +3,9 @@
  * a new ensemble. A stopped peer's directory is changed directly, and a running peer gets a request. peer/opening/recovery.ts
  * has the steps.
  */
-import { readFile, rm } from 'node:fs/promises'
 import type { Bytes } from '@conclave/core'
 import { CoordinationError, formatAddress, messageOf } from '@conclave/core/internal'
-import { readIdentity, replaceFile, StoppedStore } from '@conclave/storage'
+import { readIdentity, replaceFile } from '@conclave/storage'
 import {
   flagOption,
   refuseUnknownKeys,
@@ -21,19 +20,14 @@ import {
 } from '../../options/discovery-options.ts'
 import { minEpochOption } from '../../options/min-token.ts'
 import { protectionOption } from '../../options/network-options.ts'
-import { dirOption, type PeerOptions } from '../../options/options.ts'
+import { dirOption } from '../../options/options.ts'
 import type { LinkTlsOptions } from '../../options/tls-options.ts'
 import { lookUp } from '../../peer/discovery/look-up.ts'
-import {
-  askOthers,
-  noData,
-  seedFrom,
-  unknownState,
-  type Recovered,
-} from '../../peer/opening/recovery.ts'
+import { noData, unknownState, type Recovered } from '../../peer/opening/recovery.ts'
+import { recoverStopped, type Recovery } from '../../peer/opening/stopped-recovery.ts'
 import { recoveryPath } from '../../peer/ports/socket-files.ts'
-import { HostRequests } from '../http/host-requests.ts'
-import { recoveryOrderIn } from './recovery-order.ts'
+import { HostRequests } from '../../http/host-requests.ts'
+import { recoveryOrderIn } from '../../peer/opening/recovery-order.ts'
 
 /** Options of `recover`. Give `ensemble`, `secret` and `tls` as for `open`, so that it can ask the other replicas. */
 export interface RecoverOptions {
@@ -54,10 +48,6 @@ export interface RecoverOptions {
   readonly backup?: string | undefined
   /** Recovers without asking the other replicas. Two ensembles may work afterwards. Default: false. */
   readonly force?: boolean | undefined
-}
-
-type Recovery = Pick<PeerOptions, 'dir' | 'discovery' | 'network' | 'minEpoch' | 'archive'> & {
-  readonly force: boolean
 }
 
 /** A recovery order expires after this time, because the quorum may have returned since. */
@@ -113,43 +103,12 @@ export async function orderRecovery(
   await replaceFile(recoveryOrderIn(dir), `${JSON.stringify(order)}\n`)
 }
 
-/** Performs a pending `orderRecovery` before the peer opens. Rejects like `open` if the directory cannot be used. */
-export async function recoverIfOrdered(options: PeerOptions): Promise<void> {
-  const { dir, onWait } = options
-  const file = recoveryOrderIn(dir)
-  const order = await readFile(file, 'utf8')
-    .then((text) => Object(JSON.parse(text)) as Bag)
-    .catch(() => null)
-  if (order === null) return
-  const isOurs = order['ensembleId'] === (await readIdentity(dir))?.ensembleId
-  try {
-    if (isOurs && !(machineClock.wallMs() <= Number(order['untilMs']))) {
-      throw new CoordinationError('CONFIG_MISMATCH', 'the order is more than an hour old')
-    }
-    const minEpoch = Math.max(options.minEpoch, Number(order['minEpoch']) || 0)
-    if (isOurs) await recoverStopped({ ...options, minEpoch, force: order['force'] === true })
-  } catch (error) {
-    if (error instanceof CoordinationError && error.code === 'DIR_LOCKED') throw error
-    onWait?.(`the recovery that was ordered for ${dir} is not done: ${messageOf(error)}`)
-  }
-  await rm(file, { force: true })
-}
-
 function orderOption({ dir, minToken, force }: Bag): Pick<Recovery, 'dir' | 'minEpoch' | 'force'> {
   return {
     dir: dirOption(dir),
     minEpoch: minEpochOption(minToken),
     force: flagOption(force, 'force'),
   }
-}
-
-async function recoverStopped(recovery: Recovery): Promise<Recovered> {
-  const { dir, minEpoch, force } = recovery
-  return seedFrom(await StoppedStore.open(dir), {
-    minEpoch,
-    archive: force ? null : recovery.archive,
-    check: (survivor) => (force ? [] : askOthers(survivor, recovery, lookUp(recovery))),
-  })
 }
 
 /** Asks the running peer to recover itself. Rejects with `locked` if it is unreachable, or does not support that. */

@@ -13,7 +13,7 @@ import type { LoadedChain } from '@conclave/storage'
 import { resolveCall } from '../../options/options.ts'
 import { intact, loadAt, pastTime } from './history.ts'
 import { znodeAt } from './read-directory.ts'
-import { usingArchive } from './using-archive.ts'
+import { usingArchive } from '../../archive/using-archive.ts'
 
 /** Options of `restoreMap`. `timeoutMs` limits each call of the session. */
 export interface RestoreMapOptions extends Call {

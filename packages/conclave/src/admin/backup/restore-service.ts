@@ -31,7 +31,7 @@ import { discoveryOption } from '../../options/discovery-options.ts'
 import { minEpochOption } from '../../options/min-token.ts'
 import { bytesOf, checkSource, type ByteStream } from './backup-source.ts'
 import { findHead, guessHead, nameOption, replaceHead } from './history.ts'
-import { usingArchive } from './using-archive.ts'
+import { usingArchive } from '../../archive/using-archive.ts'
 
 /** Options of `restoreService`. */
 export interface RestoreServiceOptions extends Call {

@@ -11,7 +11,7 @@ import { CloseBudget } from '../../peer/close-budget.ts'
 import { endSessions } from '../../peer/driver/earlier-sessions.ts'
 import type { ExitClose } from '../../stopping/process-exit.ts'
 import { BackupTable, ownBuffersOf } from '../../peer/backup-table.ts'
-import { adminHandler } from '../../admin/http/routing.ts'
+import { adminHandler } from '../../http/routing.ts'
 import { openHere } from '../../peer/opening/open-here.ts'
 import {
   resolveOptions,

@@ -1,6 +1,6 @@
 /** A stored schedule is a job with a key: its controls, its history, and that none of its runs is lost in silence. */
 import type { PlanRun } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { hang, memberOf } from '../../members-of.ts'
 

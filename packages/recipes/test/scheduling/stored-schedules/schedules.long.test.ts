@@ -1,5 +1,5 @@
 import { listPlans, overview, type PlanRun } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { memberOf, serve } from '../../members-of.ts'
 

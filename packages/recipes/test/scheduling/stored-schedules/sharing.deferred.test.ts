@@ -1,6 +1,6 @@
 /** A due stored schedule goes to a process that can run it. */
 import type { PlanRun, Schedules, SchedulesOptions } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve, type Member } from '../../members-of.ts'
 

@@ -1,5 +1,5 @@
 /** Dates and time zones as people write them are read right, or refused. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { schedulePath } from '../../../src/scheduling/stored-schedules/schedule-znodes.ts'
 import { memberOf } from '../../members-of.ts'

@@ -1,5 +1,5 @@
 /** The exact times of Temporal stand wherever a `Date` does. Times are virtual. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { expect, test } from 'vitest'
 import { memberOf } from '../../members-of.ts'
 

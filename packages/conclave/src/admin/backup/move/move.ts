@@ -9,7 +9,7 @@ import { badOption, machineClock } from '@conclave/runtime'
 import type { Archive } from '@conclave/storage'
 import { endpointOf } from '../../../archive/url/archive-options.ts'
 import { resolveCall } from '../../../options/options.ts'
-import { locationOf, usingArchive } from '../using-archive.ts'
+import { locationOf, usingArchive } from '../../../archive/using-archive.ts'
 import { markAsMoved, readSource, sealIfEnded } from './source.ts'
 import { prepareTarget, writeCopy } from './target.ts'
 

@@ -1,6 +1,0 @@
-/**
- * For Socket.IO 4: broadcasts, rooms and requests reach the clients of all processes.
- *
- * @module conclave/socket.io
- */
-export { createAdapter, type SocketIoOptions } from './adapters/socket-io/adapter.ts'
