@@ -10,11 +10,14 @@ import { open, type OpenOptions, type ReplicaOptions } from 'conclave'
 import type { App, Clock } from 'conclave/recipes'
 import { isAtLeast, type Version } from '../../../support/releases.ts'
 import { lockSamples } from './locks.ts'
+import { outboxSamples } from './outbox.ts'
 import { queueSamples } from './queues.ts'
 import type { Context, Sample } from './sample.ts'
 import { sharedDataSamples } from './shared-data.ts'
 import { storeSamples } from './stores.ts'
+import { temporalSamples } from './temporal.ts'
 import { workSamples } from './work.ts'
+import { workflowSamples } from './workflows.ts'
 import { treeOf, znodeSamples } from './znodes.ts'
 
 export interface Task {
@@ -45,9 +48,18 @@ const all: Record<string, Sample> = {
   ...workSamples,
   ...lockSamples,
   ...queueSamples,
+  ...workflowSamples,
+  ...outboxSamples,
+  ...temporalSamples,
   ...storeSamples,
 }
-const samples = Object.entries(all).filter(([, { since }]) => isAtLeast(version, since))
+const { ensemble } = task.options
+const databaseUrl =
+  typeof ensemble === 'string' && ensemble.startsWith('postgres') ? ensemble : undefined
+const samples = Object.entries(all).filter(
+  ([, { since, needsDatabase = false }]) =>
+    isAtLeast(version, since) && (!needsDatabase || databaseUrl !== undefined),
+)
 
 /** Written last, so that after a kill only the tail of the shared storage has them. `treeOf` omits them, as they have no data. */
 const lastWrites = '/last-writes'
@@ -99,6 +111,7 @@ async function forEachSample(
     const context: Context = {
       version,
       session,
+      databaseUrl,
       join: (clock) => joinAt('/shop', clock),
       joinUntilEnd: (path) => joinAt(path, undefined, task.role === 'check'),
     }

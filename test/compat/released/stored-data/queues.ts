@@ -1,30 +1,28 @@
 /** Samples of queues, with jobs in every state. */
 import assert from 'node:assert/strict'
-import type { Queue, QueueJobState, StoredJob } from 'conclave/recipes'
+import { propagation, trace } from '@opentelemetry/api'
+import { W3CTraceContextPropagator } from '@opentelemetry/core'
+import { TracerProvider, type ReadableSpan } from '@opentelemetry/sdk-trace'
+import { sleep } from '../../../support/processes/waiting.ts'
+import { assertSameJobs, inState, jobsOf } from './jobs.ts'
 import { beyondJson, dayMs, eventually, json, sample } from './sample.ts'
 
 const limits = { maxRunning: 3, rate: { limit: 1_000, windowMs: 60_000 }, maxBytes: 2 ** 20 }
 /** Larger than what jobs that are stored together may have. */
 const large = 'x'.repeat(200_000)
 
-function inState(queue: Queue, id: string, state: QueueJobState): Promise<StoredJob> {
-  return eventually(async () => {
-    const job = await queue.get(id)
-    return job?.state === state ? job : undefined
-  })
-}
-
-/** Returns all jobs with their data, by their ids. */
-async function jobsOf(queue: Queue): Promise<Record<string, unknown>> {
-  const { jobs } = await queue.list()
-  const read = jobs.map(async ({ id }) => [id, await queue.get(id)] as const)
-  return Object.fromEntries(await Promise.all(read))
-}
-
-/** Compares with the result of a release, which may lack later fields. */
-function assertSameJobs(found: object, stored: object): void {
-  assert.deepEqual(Object.keys(found).toSorted(), Object.keys(stored).toSorted())
-  assert.partialDeepStrictEqual(found, stored)
+/** Turns tracing on for the whole process. Returns a function that awaits the span of a name. */
+function startTracing(): (name: string) => Promise<ReadableSpan> {
+  const ended = new Map<string, ReadableSpan>()
+  const processor = {
+    onStart: () => undefined,
+    onEnd: (span: ReadableSpan) => void ended.set(span.name, span),
+    forceFlush: () => Promise.resolve(),
+    shutdown: () => Promise.resolve(),
+  }
+  trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [processor] }))
+  propagation.setGlobalPropagator(new W3CTraceContextPropagator())
+  return (name) => eventually(() => ended.get(name))
 }
 
 export const queueSamples = {
@@ -125,6 +123,53 @@ export const queueSamples = {
         ['half of the first', 1],
         ['next', 1],
       ])
+    },
+  }),
+
+  'groups, and their limits': sample({
+    since: '0.13.0',
+    async write({ join }) {
+      const queue = (await join()).queue('tenants', { perGroup: { maxRunning: 1 } })
+      await queue.addAll([1, 2, 3].map((data) => ({ data, group: 'ada' })))
+      await queue.add(4, { group: 'bob' })
+      return jobsOf(queue)
+    },
+    async check({ join }, jobs) {
+      const queue = (await join()).queue('tenants')
+      assertSameJobs(await jobsOf(queue), jobs)
+      assert.partialDeepStrictEqual(await queue.counts(), { waitingGroups: 2, largestGroup: 3 })
+
+      const events: string[] = []
+      queue.work(
+        async ({ data, group }) => {
+          events.push(`${group} begins ${String(data)}`)
+          await sleep(100)
+          events.push(`${group} ends ${String(data)}`)
+        },
+        { concurrency: 4 },
+      )
+      await eventually(() => events[7])
+      assert.deepEqual(
+        events.filter((event) => event.startsWith('ada')),
+        [1, 2, 3].flatMap((data) => [`ada begins ${data}`, `ada ends ${data}`]),
+      )
+      assert.ok(events.indexOf('bob begins 4') < events.indexOf('ada begins 3'), 'bob has his turn')
+    },
+  }),
+
+  'the trace of a job': sample({
+    since: '0.13.0',
+    async write({ join }) {
+      const spanOf = startTracing()
+      await (await join()).queue('traced').add(1)
+      const { traceId, spanId } = (await spanOf('send traced')).spanContext()
+      return { traceId, spanId }
+    },
+    async check({ join }, sender) {
+      const spanOf = startTracing()
+      const queue = (await join()).queue('traced')
+      queue.work(() => undefined)
+      assert.partialDeepStrictEqual((await spanOf('process traced')).parentSpanContext, sender)
     },
   }),
 }

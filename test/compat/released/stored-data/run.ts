@@ -2,7 +2,7 @@
  * `npm run suite -- stored-data [--short] [VERSION…]`: checks that the stored data of every release opens whole.
  *
  * The real code of a release writes all samples that it knows into each storage that it has. Today's code then compares
- * the tree, and uses each sample. `--short` takes a choice of eleven, among them the tails that the last release
+ * the tree, and uses each sample. `--short` takes a choice of twelve, among them the tails that the last release
  * leaves after a kill. Needs Debian's PostgreSQL. It continues after a failure, so that one run shows all that is broken.
  */
 import assert from 'node:assert/strict'
@@ -77,13 +77,12 @@ async function asEnsemble(trial: Trial, ensemble: string): Promise<string> {
   return trial.check(await replicaOf(trial, ensemble))
 }
 
-/** Returns the zxids up to which the head names the log, and up to which the storage has it. Writes nothing. */
-async function endsAt(url: string): Promise<{ head: number; tail: number }> {
+/** Returns the stored head, and the same with all of the log that the storage has. Writes nothing. */
+async function headsAt(url: string) {
   const archive = openArchive(archiveOption(url)!)
   try {
     const reading = await archive.readHead()
-    const { head } = await archive.withTail(reading)
-    return { head: reading.head?.chain?.end.last ?? 0, tail: head?.chain?.end.last ?? 0 }
+    return { head: reading.head, withTail: (await archive.withTail(reading)).head }
   } finally {
     archive.place.close()
   }
@@ -95,7 +94,8 @@ async function withTail(trial: Trial, newUrl: () => Promise<string> | string): P
   for (let attempt = 1; attempt <= 3; attempt += 1) {
     const url = await newUrl()
     const { lastWritesZxid } = await trial.write(await replicaOf(trial, url), { isKilled: true })
-    const { head, tail } = await endsAt(url)
+    const heads = await headsAt(url)
+    const [head, tail] = [heads.head?.chain?.end.last ?? 0, heads.withTail?.chain?.end.last ?? 0]
     assert.ok(tail >= lastWritesZxid, `the tail ends at ${tail}, before ${lastWritesZxid}`)
     if (head >= lastWritesZxid) continue
     const summary = await trial.check(await replicaOf(trial, url))
@@ -113,6 +113,17 @@ async function newDatabase(): Promise<string> {
   return postgres.address.replace(/postgres$/, name)
 }
 
+/** The head records where the service runs. Today's replica has no data, so it may take over only at that site. */
+async function atSite(trial: Trial): Promise<string> {
+  const url = `${await newDatabase()}?conclave.site=north`
+  const site = { name: 'north', isPreview: false }
+  await trial.write(await replicaOf(trial, url))
+  assert.deepEqual((await headsAt(url)).head?.profile?.site, site)
+  const summary = await trial.check(await replicaOf(trial, url))
+  assert.deepEqual((await headsAt(url)).head?.profile?.site, site)
+  return summary
+}
+
 const storages: readonly [name: string, since: Version, (trial: Trial) => Promise<string>][] = [
   ['a directory', 'preview', (trial) => inDirectory(trial)],
   ['a directory after a kill', 'preview', (trial) => inDirectory(trial, true)],
@@ -121,6 +132,7 @@ const storages: readonly [name: string, since: Version, (trial: Trial) => Promis
   ['a bucket as the ensemble', '0.7.0', (trial) => asEnsemble(trial, newBucket(trial))],
   ['PostgreSQL as the backup', '0.9.0', async (trial) => asBackup(trial, await newDatabase())],
   ['PostgreSQL as the ensemble', '0.9.0', async (trial) => asEnsemble(trial, await newDatabase())],
+  ['PostgreSQL at a named site', '0.13.0', atSite],
   ['a bucket with a tail', '0.11.0', (trial) => withTail(trial, () => newBucket(trial))],
   ['PostgreSQL with a tail', '0.11.0', (trial) => withTail(trial, newDatabase)],
 ]
@@ -132,6 +144,7 @@ const short: Partial<Record<Version, readonly string[]>> = {
   '0.5.0': ['a directory'],
   '0.10.0': ['a bucket as the ensemble', 'PostgreSQL as the backup'],
   '0.11.0': ['a directory after a kill'],
+  '0.12.0': ['a directory after a kill'],
   [lastRelease]: [
     'a directory after a kill',
     'a backup file',
@@ -139,7 +152,6 @@ const short: Partial<Record<Version, readonly string[]>> = {
     'a bucket with a tail',
     'PostgreSQL with a tail',
   ],
-  '0.13.0': ['a directory after a kill', 'PostgreSQL as the ensemble'],
 }
 
 /** A trial with shared storage spends most of its time waiting for a lease to end. */

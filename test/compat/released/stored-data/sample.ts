@@ -8,6 +8,8 @@ export interface Context {
   /** The release that writes the data, or has written it. */
   readonly version: Version
   readonly session: Session
+  /** The URL of the database, if that is the `ensemble`. */
+  readonly databaseUrl: string | undefined
   /** Joins `/shop`. The apps are closed when the sample is done. */
   readonly join: (clock?: Clock) => Promise<App>
   /** Joins this path. The writer never closes that app, so what it holds is in the stored data. */
@@ -18,6 +20,8 @@ export interface Context {
 export interface Sample<Facts = unknown> {
   /** The first release that has this kind of data. */
   readonly since: Version
+  /** True if it exists only where a database is the `ensemble`. */
+  readonly needsDatabase?: boolean
   /** Runs with the sources of the release. So it uses `import()` for an entry that older releases lack. */
   write(context: Context): Promise<Facts>
   /** Runs with today's sources, and throws unless the data is whole and usable. */
