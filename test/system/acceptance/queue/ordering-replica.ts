@@ -10,6 +10,8 @@ import { app, requests } from '../harness/replica/replica.ts'
 
 const [tenantCount, callerCount, rollBackEvery] = [100, 4, 10]
 const dayMs = 86_400_000
+/** Every third workflow sleeps this long. */
+const longSleepMs = Number(process.env['LONG_SLEEP_MS'] ?? 200)
 
 const ignore = (): void => undefined
 const pool = new Pool({ connectionString: process.env.ENSEMBLE })
@@ -63,7 +65,7 @@ function work(): void {
       report({ type: 'step', order, name, value, atMs: nowMs() })
     }
     await step('charge')
-    await job.sleep('cool-off', 200)
+    await job.sleep('cool-off', order % 3 === 0 ? longSleepMs : 200)
     const answer = await job.waitFor<number>('approved', { timeoutMs: dayMs })
     if (answer.timedOut || answer.value !== order) throw job.fatal('it has got no approval')
     await step('ship')

@@ -8,7 +8,7 @@ import { isolate } from '../harness/subnet.ts'
 import { Runner, type ProgramOf } from '../harness/runner.ts'
 import { inRollout, underFaults, type Extent } from './faults.ts'
 import { filledWith } from './full.ts'
-import { workflows } from './workflows.ts'
+import { upgrade, workflows } from './workflows.ts'
 
 function onPostgres(steps: StepsOf<Extent>): ProgramOf<Extent> {
   return (extent, say) => Fleet.run('ipv4', (fleet) => steps(fleet, say, extent), 'postgres')
@@ -19,6 +19,7 @@ const all = {
   rollout: onPostgres(inRollout),
   faults: onPostgres(underFaults),
   workflows: onPostgres(workflows),
+  upgrade: onPostgres(upgrade),
   'full-of-small': onPostgres(filledWith(200)),
   'full-of-large': onPostgres(filledWith(50_000)),
 }

@@ -1,14 +1,18 @@
-/** Workflows of many tenants, added in transactions of which a tenth roll back, through a rollout, kills and an outage of the database. */
+/** Workflows of many tenants, added in transactions of which a tenth roll back, through rollouts, kills and an outage of the database. */
 import assert from 'node:assert/strict'
+import { fileURLToPath } from 'node:url'
 import type { QueueCounts } from 'conclave/recipes'
 import { sleep, until } from '../../../support/processes/waiting.ts'
+import { lastRelease } from '../../../support/releases.ts'
 import { suffer } from '../harness/faults.ts'
 import { patienceMs, withBuiltPackage, type Fleet } from '../harness/fleet.ts'
 import type { StepsOf } from '../harness/program.ts'
 import { role } from '../harness/storage/database.ts'
 import { bucketName } from '../harness/storage/vendor.ts'
+import { releasedProgram } from '../released-program.ts'
 import type { Extent } from './faults.ts'
 
+const program = 'test/system/acceptance/queue/ordering-replica.ts'
 /** A job that was running at two kills waits for five minutes. */
 const drainMs = 600_000
 
@@ -29,11 +33,10 @@ interface Effect {
 export const workflows: StepsOf<Extent> = async (fleet, say, { jobCount }) => {
   const { postgres } = fleet.server
   await postgres.query(schema, bucketName)
-  fleet.program = withBuiltPackage('test/system/acceptance/queue/ordering-replica.ts')
+  fleet.program = withBuiltPackage(program)
   fleet.workloads = ['numbers']
   await fleet.start(2)
-  const webhook = fleet.startClient().id
-  await fleet.written([webhook])
+  const webhook = await startWebhook(fleet)
 
   const kill = (victim: 'leader' | 'follower') => () =>
     suffer(fleet, { name: 'is killed, and replaced', role: victim, durationMs: 0 }, say)
@@ -54,17 +57,92 @@ export const workflows: StepsOf<Extent> = async (fleet, say, { jobCount }) => {
   }
 
   await fleet.written()
+  await untilAllEnded(fleet, webhook)
+  say((await verdict(fleet)).summary)
+}
+
+/** A pair rolls from the last release to this version and back, while workflows run steps, sleep, and wait for signals. */
+export const upgrade: StepsOf<Extent> = async (fleet, say, { jobCount }) => {
+  const { history, server } = fleet
+  await server.postgres.query(schema, bucketName)
+  const released = fileURLToPath(await releasedProgram(program))
+  fleet.program = released
+  fleet.workloads = ['numbers']
+  fleet.variables = { ...fleet.variables, LONG_SLEEP_MS: '30000' }
+  await fleet.start(2)
+  let webhook = await startWebhook(fleet)
+
+  const share = jobCount / 80
+  let last = 0
+  const rollouts = {
+    [`from ${lastRelease}`]: withBuiltPackage(program),
+    [`back to ${lastRelease}`]: released,
+  }
+  for (const [name, next] of Object.entries(rollouts)) {
+    await fleet.settled()
+    // The first orders are approved, most of them before they wait. The others get their signals after the rollout.
+    await orderUpTo(fleet, (last += share))
+    await until('the orders are approved', () => areAllApproved(fleet), patienceMs)
+    await fleet.stop([webhook])
+    await orderUpTo(fleet, (last += share))
+    const { sleeping, awaitingSignal } = await countsOf(fleet, fleet.ids[0]!)
+    assert.ok(sleeping > 0 && awaitingSignal > 0, 'workflows sleep and wait')
+
+    const old = fleet.ids
+    fleet.program = next
+    for (const id of old) {
+      await fleet.start()
+      await orderUpTo(fleet, (last += share), last - share / 2)
+      await fleet.stop([id])
+      await orderUpTo(fleet, last)
+    }
+    webhook = await startWebhook(fleet)
+    await untilAllEnded(fleet, webhook)
+
+    const ordersOf = (step: string, ids: readonly number[]): Set<number> =>
+      new Set(
+        history
+          .of('step')
+          .flatMap((one) => (one.name === step && ids.includes(one.id) ? [one.order] : [])),
+      )
+    const { size } = ordersOf('charge', old).intersection(ordersOf('ship', fleet.ids))
+    assert.ok(size >= awaitingSignal, 'workflows have changed the version')
+    say(
+      `${name}: ${sleeping} workflows slept and ${awaitingSignal} waited at the start; ${size} have begun in one version, and ended in the other`,
+    )
+  }
+  const { summary, repeatCount } = await verdict(fleet)
+  assert.equal(repeatCount, 0, 'steps have run twice without a fault')
+  say(summary)
+}
+
+/** Starts the client that approves the orders, and returns its id. */
+async function startWebhook(fleet: Fleet): Promise<number> {
+  const { id } = fleet.startClient()
+  await fleet.written([id])
+  return id
+}
+
+function countsOf(fleet: Fleet, id: number): Promise<QueueCounts> {
+  return fleet.ask(id, 'counts', patienceMs)
+}
+
+async function areAllApproved({ server: { postgres } }: Fleet): Promise<boolean> {
+  await sleep(1_000)
+  const [open] = await postgres.query('SELECT FROM orders WHERE found IS NULL', bucketName)
+  const lost = await postgres.query('SELECT id FROM orders WHERE NOT found', bucketName)
+  assert.deepEqual(lost, [], 'a signal has not found the job of a committed order')
+  return open === undefined
+}
+
+async function untilAllEnded(fleet: Fleet, webhook: number): Promise<void> {
   const isOver = async (): Promise<boolean> => {
-    await sleep(1_000)
-    const [open] = await postgres.query('SELECT FROM orders WHERE found IS NULL', bucketName)
-    const lost = await postgres.query('SELECT id FROM orders WHERE NOT found', bucketName)
-    assert.deepEqual(lost, [], 'a signal has not found the job of a committed order')
-    const counts = await fleet.ask<QueueCounts>(webhook, 'counts', patienceMs)
+    const areApproved = await areAllApproved(fleet)
+    const counts = await countsOf(fleet, webhook)
     assert.equal(counts.failed, 0, 'jobs have failed')
-    return open === undefined && counts.waiting + counts.delayed + counts.running === 0
+    return areApproved && counts.waiting + counts.delayed + counts.running === 0
   }
   await until('all workflows have ended', isOver, drainMs)
-  say(await verdict(fleet))
 }
 
 /** Lets the replicas place orders up to a number, and waits until they have reached `awaited`. */
@@ -79,7 +157,10 @@ async function orderUpTo(fleet: Fleet, last: number, awaited = last): Promise<vo
 }
 
 /** Throws unless exactly the committed orders are shipped, each by one job, and no step has run again after it was saved. */
-async function verdict({ server: { postgres }, history }: Fleet): Promise<string> {
+async function verdict({
+  server: { postgres },
+  history,
+}: Fleet): Promise<{ summary: string; repeatCount: number }> {
   const orders = await postgres.query<{ id: number; job: string }>('TABLE orders', bucketName)
   const effects = await postgres.query<Effect>('TABLE effects', bucketName)
   const jobs = new Map(orders.map(({ id, job }) => [id, job]))
@@ -95,8 +176,9 @@ async function verdict({ server: { postgres }, history }: Fleet): Promise<string
     ({ id, step, ms }) => ms > (saved.get(`${id} ${step}`)?.[0]!.atMs ?? Infinity),
   )
   assert.deepEqual(late, [], 'saved steps have run again')
-  return (
+  const repeatCount = effects.length - 2 * orders.length
+  const summary =
     `exactly the ${orders.length} committed orders are shipped; no saved step has run again, ` +
-    `and ${effects.length - 2 * orders.length} that a fault had interrupted have`
-  )
+    `and ${repeatCount} that a fault had interrupted have`
+  return { summary, repeatCount }
 }
