@@ -231,7 +231,7 @@ long_tunnel() {
 short_queue() {
   for_fleets
   tools runc:runc
-  suite 900 queue --short rollout workflows $(pick 1 faults full-of-{small,large})
+  suite 900 queue --short rollout workflows upgrade $(pick 1 faults full-of-{small,large})
 }
 
 long_queue() {
@@ -271,7 +271,7 @@ long_identity() {
 short_long-registry() {
   for_fleets
   suite 900 registry --short either-of-two $(pick 3 isolated-{alone,voter,majority} older-{voter,survivor,leader,followers} interfaces ipv6 \
-    revoked-key{,-pair,-alone} move no-volumes{,-with-backup} kills-{1-of-1,1-of-2,2-of-2,1-of-3,2-of-3,3-of-3} exits-1-of-{1,2} upgrade-{1,2,3} \
+    revoked-key{,-pair,-alone} move kills-{1-of-1,1-of-2,2-of-2,1-of-3,2-of-3,3-of-3} exits-1-of-{1,2} upgrade-{1,2,3} \
     client-{upgrade,loss} restore{,-after-kill,-while-running} rewind recover-map drill rotate-secret-{1,3} bucket-access)
 }
 
@@ -334,7 +334,7 @@ long_long-acceptance() {
 
 short_long-discovery() {
   tools "${for_discovery[@]}"
-  suite 900 discovery --short former-release $(pick 2 lost-voter swapped-addresses upgrade to-volumes srv replacements)
+  suite 900 discovery --short former-release $(pick 2 lost-voter swapped-addresses upgrade srv replacements)
 }
 
 long_long-discovery() {

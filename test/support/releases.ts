@@ -25,7 +25,7 @@ export type Version = keyof typeof commits
 export const versions = Object.keys(commits) as Version[]
 
 /** The only release whose programs must keep working, and whose peers share an ensemble with today's. */
-export const lastRelease = '0.12.0'
+export const lastRelease = '0.13.0'
 
 /** Returns true if the version is `first` or a later one. */
 export function isAtLeast(version: Version, first: Version): boolean {

@@ -1,4 +1,4 @@
-/** A process of this version beside real ones of 0.11.0: it serves nothing, and names both versions and the upgrade step. */
+/** A process of this version beside real ones of 0.12.0: it serves nothing, and names both versions and the upgrade step. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -11,12 +11,13 @@ import { releasedProgram } from './acceptance/released-program.ts'
 
 const program = 'test/system/too-old-process.ts'
 const host = '127.0.0.1'
-const step = 'upgrade it to 0.12.0 first, or stop all old processes before you start this version'
-const refusal = `before 0.12.0, which speaks versions 9 to 10 of the protocol, we speak version`
+const step =
+  'upgrade it to 0.13.0 (commit 820ccabc) first, or stop all old processes before you start this version'
+const refusal = `before 0.13.0, which speaks versions 10 to 11 of the protocol, we speak version`
 const files = { old: '', current: '', last: '' }
 
 beforeAll(async () => {
-  files.old = fileURLToPath(await releasedProgram(program, '0.11.0'))
+  files.old = fileURLToPath(await releasedProgram(program, '0.12.0'))
   files.last = fileURLToPath(await releasedProgram(program))
   files.current = await bundled(program)
 })
@@ -94,11 +95,11 @@ test('with shared storage, a replica and a client wait, and continue with the da
   expect(both.map(({ text }) => /^start (\d)/m.exec(text)?.[1]).sort()).toEqual(['2', '3'])
 })
 
-test('a replica and a client of 0.11.0 wait beside a replica of this version', async () => {
+test('a replica and a client of 0.12.0 wait beside a replica of this version', async () => {
   const options = { ensemble: pathToFileURL(newFolder()).href, listen: { host } }
   await untilServing(start('current', options))
   const old = [start('old', options), start('old', { ...options, replica: false })]
-  const cause = 'speaks versions 11 to 13 of the protocol, we speak versions 9 to 10'
+  const cause = 'speaks versions 12 to 13 of the protocol, we speak versions 10 to 11'
   await until('both name the versions', () => old.every(({ text }) => text.includes(cause)))
 
   for (const { text } of old) expect(text).not.toMatch(/^start/m)
@@ -112,7 +113,7 @@ test('a process shares the peer of the last release, and is refused by an older 
 
   await untilServing(start('current', ofLast))
   expect(await refused.ended).toBe(1)
-  expect(refused.text).toContain(`runs a version of Conclave before 0.12.0; ${step}`)
+  expect(refused.text).toContain(`runs a version of Conclave before 0.13.0; ${step}`)
 })
 
 test('a process of the last release shares the peer of this version', async () => {

@@ -168,5 +168,5 @@ test('a port for ZooKeeper clients, and a local peer without a relay, say why th
   onTestFinished(() => file.close())
   await file.open()
   const users = await openDirectChannels(`unix:${dir}`, '/shop', 'users', toolSignal())
-  await expect(users.publish('ada', 1)).rejects.toThrow('before 0.12.0; upgrade it')
+  await expect(users.publish('ada', 1)).rejects.toThrow('before 0.13.0; upgrade it')
 })

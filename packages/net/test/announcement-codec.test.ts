@@ -32,7 +32,7 @@ test.each([null, 0, 30_000])('the hold is read as it was written, with %s ms lef
   expect(decodeAnnouncement(encodeAnnouncement(one))).toEqual(one)
 })
 
-test('an announcement has the bytes that 0.12.0 reads', () => {
+test('an announcement has the bytes that 0.13.0 reads', () => {
   const bytes = Buffer.from(encodeAnnouncement({ ...full, boot: 1 }))
 
   expect(bytes.toString('base64')).toBe(

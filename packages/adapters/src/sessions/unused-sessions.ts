@@ -2,7 +2,7 @@
  * Marks the sessions that nobody has used since their first save, such as a crawler's with a CSRF secret. A full store
  * may end those. A request that submits something can be a login, so its session is never marked.
  *
- * The mark is a space before the JSON. So no application sees it, and every rewrite drops it, also one by 0.12.0.
+ * The mark is a space before the JSON. So no application sees it, and every rewrite drops it.
  */
 import { hasData, type Session } from './session-format.ts'
 

@@ -149,12 +149,7 @@ export class ServerHub implements LinkListener {
         const request = this.#requests.get(requestId)
         if (request !== undefined) this.#fail(request, request.missing, error)
       })
-    // Without `joinsParts`, a server of 0.12.0 would not split a large reply.
-    return link.send(
-      { ...message, key: link.seal.publicKey, joinsParts: true },
-      undefined,
-      onFailed,
-    )
+    return link.send({ ...message, key: link.seal.publicKey }, undefined, onFailed)
   }
 
   /** Sends a reply, which is never plain text. `uid` holds the requesting server and its public key, as packed by `onMessage`. */

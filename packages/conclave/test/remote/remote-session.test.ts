@@ -10,6 +10,7 @@ import {
   writeStat,
 } from '@conclave/zookeeper'
 import { describe, expect, test } from 'vitest'
+import { leaseOf } from '../../../zookeeper/test/client/scripted-servers.ts'
 import { rejectionOf } from '../local/scripted-host.ts'
 import { ScriptedWorld, settle, timeoutMs } from './scripted-world.ts'
 
@@ -101,7 +102,7 @@ describe('states', () => {
     world.greet()
     world.pass(350)
     expect(session.state).toBe('suspended')
-    world.reply(xids.leasePing, 1, 0, (writer) => writer.int(8_000))
+    world.reply(xids.leasePing, 1, 0, leaseOf(8_000))
     world.pass(350)
     await settle()
 

@@ -77,7 +77,9 @@ test('a process that is too old to tell its settings is refused', async () => {
   await file.open()
   onTestFinished(() => file.close())
 
-  await expect(share({ dir, ensemble: 'standalone' })).rejects.toThrow('upgrade it to 0.12.0 first')
+  await expect(share({ dir, ensemble: 'standalone' })).rejects.toThrow(
+    'upgrade it to 0.13.0 (commit 820ccabc) first',
+  )
 })
 
 test('a request for the settings that a mock of node:http refuses leaves no socket open', async () => {

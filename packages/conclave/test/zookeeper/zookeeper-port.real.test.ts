@@ -29,7 +29,9 @@ describe('the pings of earlier releases', () => {
     void client.ask(opcodes.ping, (writer) => writer.string('/a'), xid)
     await client.closed
 
-    const reason: unknown = expect.stringContaining('before 0.12.0; upgrade it to 0.12.0 first')
+    const reason: unknown = expect.stringContaining(
+      'before 0.13.0; upgrade it to 0.13.0 (commit 820ccabc) first',
+    )
     const report = { type: 'client-refused', id: 1, address: '127.0.0.1', reason }
     await vi.waitFor(() => expect(reports).toContainEqual(report), patience)
   })

@@ -69,7 +69,7 @@ test.each([
   ['a laptop, on a copy of the database', laptop, ledAt(render), { inherited: true, origin: 'b' }],
   ["a laptop that has the owner's data", laptop, ledAt(production), { ensembleId: 7 }],
   ['a replica without a site, after another', laptop, ledAt(laptop), {}],
-  ['a replica without a site, after 0.12.0', laptop, {}, {}],
+  ['a replica without a site, after a stored head without one', laptop, {}, {}],
   ['a preview, after itself', preview, ledAt(preview), {}],
   ['a preview, after a preview of 0.13.0', preview, ledByLastRelease('render', true), {}],
   ['a server, after a preview', render, ledAt(preview), {}],

@@ -277,11 +277,11 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     'save-request': {
       number: 34,
-      // The last field of this message and the next is unused, but a peer of 0.12.0 expects it.
+      // The last field of this message and the next is unused. It is written because a peer of 0.13.0 requires it.
       write: (m) => [m.upTo, false],
       read: (tuple) => {
         const upTo = tuple.zxid('upTo')
-        tuple.boolean('isExiting')
+        if (tuple.more) tuple.boolean('isExiting')
         return { type: 'save-request', upTo }
       },
     },
@@ -291,7 +291,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
       read: (tuple) => {
         const upTo = tuple.zxid('upTo')
         const failure = tuple.stringOrNull('failure', maxFailureLength)
-        tuple.boolean('mayExit')
+        if (tuple.more) tuple.boolean('mayExit')
         return { type: 'save-reply', upTo, failure }
       },
     },

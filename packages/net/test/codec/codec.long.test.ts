@@ -4,6 +4,7 @@ import { addExtension, pack } from 'msgpackr'
 import { isDeepStrictEqual } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { Codec } from '../../src/codec/codec.ts'
+import { readMessage, writeMessage } from '../../src/codec/message-codec.ts'
 import { encodeFrame, FrameSplitter, type Frame } from '../../src/frame.ts'
 import { defaultTransportLimits } from '../../src/limits.ts'
 import { ProtocolError } from '../../src/protocol-error.ts'
@@ -85,6 +86,19 @@ describe('the codec', () => {
     expect(carryData(data)).toStrictEqual(data)
     expect(carryLiveness(liveness)).toStrictEqual(liveness)
   })
+
+  test.each([
+    [{ type: 'save-request', upTo: makeZxid(4, 2) }, false],
+    [{ type: 'save-reply', upTo: makeZxid(4, 1), failure: null }, true],
+  ] as const)(
+    'the unused last field of %o is written for 0.13.0, and may be missing',
+    (message, unused) => {
+      const tuple = writeMessage(message)
+
+      expect(tuple.pop()).toBe(unused)
+      expect(readMessage(tuple)).toEqual(message)
+    },
+  )
 
   test('missing data and empty data are distinguished', () => {
     const plain = { path: '/a', mode: 'persistent', sequential: false, acl: null } as const

@@ -316,7 +316,7 @@ describe('the handshake', () => {
     )
 
     expect(words[0]).toMatch(
-      /before 0.12.0, which speaks version 1 of the protocol, we speak versions 2 to 3; upgrade it to 0.12.0 first/,
+      /before 0.13.0, which speaks version 1 of the protocol, we speak versions 2 to 3; upgrade it to 0.13.0 \(commit 820ccabc\) first/,
     )
     expect(words[1]).toMatch(/speaks versions 2 to 3 of the protocol, we speak version 1; upgrade/)
   })

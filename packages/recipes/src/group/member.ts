@@ -69,7 +69,7 @@ export function encodeMember(details: MemberDetails): string {
   })
 }
 
-/** Returns the version of the protocol that a member's process speaks; 0 if it does not say, as those of 0.12.0. */
+/** Returns the version of the protocol that a member's process speaks; 0 if it does not say. */
 export function protocolOf({ data }: ReadResult): number {
   try {
     const { protocol } = JSON.parse(new TextDecoder().decode(data)) as { protocol?: unknown }

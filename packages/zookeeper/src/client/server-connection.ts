@@ -11,14 +11,7 @@
  *
  * Over a Conclave peer's local socket, writes carry sequence numbers for deduplication: see messages/connect.ts.
  */
-import {
-  Fifo,
-  type LockBatch,
-  type LockNotices,
-  isZxid,
-  oldestProtocolVersion,
-  type Zxid,
-} from '@conclave/core/internal'
+import { Fifo, type LockBatch, type LockNotices, isZxid, type Zxid } from '@conclave/core/internal'
 import { tooOld, type Clock } from '@conclave/runtime'
 import { FrameSplitter } from '../jute/frame-splitter.ts'
 import type { Long } from '../jute/long.ts'
@@ -394,10 +387,11 @@ export class ServerConnection implements WireListener {
     if (xid === xids.savePing) return this.#listener.onSaveAnswer(readSaveProgress(body))
     const leaseMs = body.int()
     const trouble = body.remaining > 0 ? body.string() : null
-    this.#listener.onPong(leaseMs, trouble, body.remaining > 0 ? body.int() : oldestProtocolVersion)
+    if (body.remaining === 0) return this.#refuseOldPeer()
+    this.#listener.onPong(leaseMs, trouble, body.int())
   }
 
-  /** Only a Conclave peer repeats the xid of a ping, and only an old one then has nothing to say. */
+  /** Only a Conclave peer repeats the xid of a ping, and only an old one then leaves out a part of the answer. */
   #refuseOldPeer(): void {
     this.hangUp(`the server ${tooOld.fact}; ${tooOld.remedy}`)
   }

@@ -26,7 +26,7 @@ export const xids = {
   /**
    * A ping that asks a Conclave peer how long the session is certain to live. The reply has that time in ms, as an int.
    * A string follows, which is null unless the shared storage is in trouble, and an int with the lowest version of the
-   * peers' protocol among the members. 0.12.0 omits that int, and a null string.
+   * peers' protocol among the members. A peer without that int is too old, and is refused.
    * ZooKeeper replies to this and to the other pings below as to any ping.
    */
   leasePing: -101,

@@ -12,7 +12,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { nameOf } from '../../src/client/server-list.ts'
 import { get, set } from './calls.ts'
-import { ClientWorld } from './scripted-servers.ts'
+import { ClientWorld, leaseOf } from './scripted-servers.ts'
 
 const stat: WireStat = {
   czxid: 5,
@@ -52,7 +52,7 @@ function foundWorld(knowsOthers: boolean) {
     for (let passedMs = 0; passedMs < forMs; passedMs += 100) {
       world.clock.advance(100)
       if (world.wire.takeNames().length > 0)
-        world.wire.reply(xids.leasePing, 1, 0, (writer) => writer.int(leaseMs))
+        world.wire.reply(xids.leasePing, 1, 0, leaseOf(leaseMs))
     }
   }
   return { world, searches, watches, answerPings }

@@ -1,4 +1,5 @@
 /** Servers that send only what a test scripts, and a clock that only the test advances. */
+import { protocolVersion } from '@conclave/core/internal'
 import {
   Client,
   defaultClientLimits,
@@ -257,5 +258,14 @@ export class ClientWorld {
   submit(call: ClientCall): ClientCall {
     this.client.submit(call)
     return call
+  }
+}
+
+/** Returns what writes a peer's answer to a lease ping. */
+export function leaseOf(leaseMs: number): (writer: JuteWriter) => void {
+  return (writer) => {
+    writer.int(leaseMs)
+    writer.string(null)
+    writer.int(protocolVersion)
   }
 }

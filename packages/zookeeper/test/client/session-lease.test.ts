@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { opcodes, wireErrors, writeMultiResponse, xids } from '@conclave/zookeeper'
 import { get } from './calls.ts'
-import { ClientWorld } from './scripted-servers.ts'
+import { ClientWorld, leaseOf } from './scripted-servers.ts'
 
 const timeoutMs = 9_000
 const trustedMs = 0.85 * timeoutMs
@@ -23,7 +23,7 @@ function serve(world: ClientWorld, ms: number, answers: Answers = {}): [string, 
     for (const { xid, opcode = '?' } of world.wire.take()) {
       asked.push([opcode, world.clock.nowMs()])
       if (opcode === 'ping') {
-        world.wire.reply(xid, 1, 0, (writer) => leaseMs === undefined || writer.int(leaseMs))
+        world.wire.reply(xid, 1, 0, leaseMs === undefined ? undefined : leaseOf(leaseMs))
       } else if (write !== undefined) {
         const result =
           write === 0 ? { opcode: opcodes.check } : { opcode: opcodes.error, error: write }
@@ -72,7 +72,7 @@ describe('S8: the lease of a session', () => {
     world.clock.advance(3 * tickMs)
     expect(world.wire.take()).toMatchObject([{ xid: xids.leasePing }])
     world.clock.block(500)
-    world.wire.reply(xids.leasePing, 1, 0, (writer) => writer.int(8_000))
+    world.wire.reply(xids.leasePing, 1, 0, leaseOf(8_000))
 
     expect(leftMs(world)).toBe(7_500)
   })
@@ -130,7 +130,7 @@ describe('S8: the lease of a session', () => {
     const world = opened(ofPeer)
     world.clock.advance(3 * tickMs)
     world.clock.sleptMs = 60_000
-    world.wire.reply(xids.leasePing, 1, 0, (writer) => writer.int(8_000))
+    world.wire.reply(xids.leasePing, 1, 0, leaseOf(8_000))
 
     expect(leftMs(world)).toBe(8_000 - 60_000)
   })

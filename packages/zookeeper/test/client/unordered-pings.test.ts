@@ -48,7 +48,21 @@ test.each([xids.leasePing, xids.savePing, xids.lockProbe])(
     wire.reply(xid, 1)
 
     expect(wire.isClosed).toBe(true)
-    expect(client.trouble).toContain('before 0.12.0; upgrade it to 0.12.0 first')
+    expect(client.trouble).toContain('before 0.13.0; upgrade it to 0.13.0 (commit 820ccabc) first')
+  },
+)
+
+test.each([undefined, 'a trouble'])(
+  'a peer that tells no version with its lease is too old (%s)',
+  (trouble) => {
+    const { client, wire } = upWorld()
+    wire.reply(xids.leasePing, 1, 0, (writer) => {
+      writer.int(8_000)
+      if (trouble !== undefined) writer.string(trouble)
+    })
+
+    expect(wire.isClosed).toBe(true)
+    expect(client.trouble).toContain('before 0.13.0')
   },
 )
 

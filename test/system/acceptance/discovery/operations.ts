@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
-import { lastRelease, type Version } from '../../../support/releases.ts'
+import { lastRelease } from '../../../support/releases.ts'
 import { releasedProgram } from '../released-program.ts'
 import { inSeconds, variantsOf, type Program } from './extent.ts'
 import { replicaProgram, statusOf, withReplicas, type Replica, type Replicas } from './replicas.ts'
@@ -97,34 +97,25 @@ async function startTwoFirst(replicas: Replicas, all: readonly Replica[]): Promi
   await replicas.settled()
 }
 
-export const formerRelease = rolloutFrom(lastRelease, '?volumes=true')
-/** The way on for a service that gets volumes: "Discovery without volumes" in docs/production/upgrading.md. */
-export const toVolumes = rolloutFrom('0.12.0', '?volumes=false')
-
-/** Replicas of a release with these settings are replaced by new ones, and these by old ones again. */
-function rolloutFrom(release: Version, query: string): Program {
-  return async ({ checksTime, hasVariants }, say) => {
-    const released = fileURLToPath(await releasedProgram(replicaProgram, release))
-    const summary = await withReplicas({ checksTime, shares: true }, async (replicas) => {
-      const add = async (count: number, program: string | undefined): Promise<void> => {
-        const added = await replicas.create(count)
-        for (const { state } of added) {
-          state.program = program
-          if (program !== undefined) state.query = query
-        }
-        await replicas.start(added)
-        await replicas.ready()
+/** Replicas of the last release are replaced by new ones, and these by old ones again. */
+export const formerRelease: Program = async ({ checksTime, hasVariants }, say) => {
+  const released = fileURLToPath(await releasedProgram(replicaProgram))
+  const summary = await withReplicas({ checksTime, shares: true }, async (replicas) => {
+    const add = async (count: number, program: string | undefined): Promise<void> => {
+      const added = await replicas.create(count)
+      for (const { state } of added) state.program = program
+      await replicas.start(added)
+      await replicas.ready()
+    }
+    await add(3, released)
+    const { ensembleId } = await statusOf(replicas.up[0]!)
+    for (const program of hasVariants ? [undefined, released] : [undefined]) {
+      for (const old of replicas.up) {
+        await add(1, program)
+        await replicas.remove([old])
       }
-      await add(3, released)
-      const { ensembleId } = await statusOf(replicas.up[0]!)
-      for (const program of hasVariants ? [undefined, released] : [undefined]) {
-        for (const old of replicas.up) {
-          await add(1, program)
-          await replicas.remove([old])
-        }
-      }
-      assert.equal((await statusOf(replicas.up[0]!)).ensembleId, ensembleId)
-    })
-    say(`${release}${query} → this version${hasVariants ? ` → ${release}` : ''}: ${summary}`)
-  }
+    }
+    assert.equal((await statusOf(replicas.up[0]!)).ensembleId, ensembleId)
+  })
+  say(`${lastRelease} → this version${hasVariants ? ` → ${lastRelease}` : ''}: ${summary}`)
 }

@@ -27,8 +27,6 @@ interface ReplicaState {
   options: Partial<OpenOptions>
   /** The bundle of another version. */
   program: string | undefined
-  /** Replaces the `query` of the setup. */
-  query?: string
   isReady: boolean
 }
 
@@ -210,7 +208,7 @@ export class Replicas {
       replaceAfterMs,
     } = this.#setup
     const { host, port } = state.address
-    const ensemble = { discover: this.discover + (state.query ?? query), replaceAfterMs }
+    const ensemble = { discover: this.discover + query, replaceAfterMs }
     const options: ReplicaOptions = { dir, ensemble, secret, listen: { host, port } }
     // A busy machine can delay a run beyond the next scheduled time. With `all`, that one still runs.
     const job = { everyMs: jobEveryMs, missed: checksTime ? 'skip' : 'all' }

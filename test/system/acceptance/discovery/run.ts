@@ -20,7 +20,6 @@ const waiting = {
   growth: operations.growth,
   stops: operations.stops,
   'former-release': operations.formerRelease,
-  'to-volumes': operations.toVolumes,
 }
 /** These limit the time of a write, or keep the cores busy. */
 const busy = {

@@ -1,4 +1,4 @@
-/** A service of the last release, whose locks are still znodes, rolls to this version and back. A client of that release contends throughout. */
+/** A service of the last release rolls to this version and back. A client of that release contends throughout. */
 import assert from 'node:assert/strict'
 import { nowMs, until } from '../../../support/processes/waiting.ts'
 import { lastRelease, type Version } from '../../../support/releases.ts'
@@ -28,25 +28,19 @@ export const rollout: StepsOf<unknown> = async (fleet, say) => {
     const haveLocks = (): boolean => [...fleet.ids, client].every(hasLock)
     return until('all get locks from the table', haveLocks, patienceMs)
   }
-  // 0.12.0 keeps the znodes for an hour in a folder that an earlier release has used.
-  await fleet.use('0.11.0')
-  await fleet.start()
-  await fleet.written()
-  await fleet.stop(fleet.ids)
   await fleet.use(lastRelease)
   await fleet.start(2)
   const client = fleet.startClient().id
   await fleet.written([...fleet.ids, client])
   await fleet.settled()
-  assert(!history.of('lock').some(isOfTable))
 
   await rollWithKill(fleet, 'current')
   await untilAllUseTable(client)
-  say(`from ${lastRelease}: the locks have switched to the table, also those of its client`)
+  say(`from ${lastRelease}: all get locks, also its client`)
 
   await rollWithKill(fleet, lastRelease)
   await untilAllUseTable(client)
   const refusals = history.of('failure').filter(({ code }) => code === 'NO_AUTH')
-  assert.deepEqual(refusals, [], 'the switch has made a lock fail')
-  say(`back to ${lastRelease}: the locks stay in the table`)
+  assert.deepEqual(refusals, [], 'a rollout has made a lock fail')
+  say(`back to ${lastRelease}: all get locks`)
 }

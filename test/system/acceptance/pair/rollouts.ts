@@ -1,12 +1,11 @@
 /** Rollouts of two replicas from the last release and back, under work that must happen once, with a kill while both versions run. */
 import assert from 'node:assert/strict'
 import { nowMs } from '../../../support/processes/waiting.ts'
+import { lastRelease } from '../../../support/releases.ts'
 import type { Fleet } from '../harness/fleet.ts'
 import { seconds } from '../harness/history.ts'
 import { audit, watchEnsemble } from '../harness/judge.ts'
 import type { StepsOf } from '../harness/program.ts'
-
-const release = '0.13.0'
 
 /** `old` is the version that a rollout replaces. */
 type Victim = 'old' | 'new'
@@ -46,12 +45,12 @@ export function rolloutsWithKill(victim: Victim, runningCount: 2 | 3): StepsOf<u
   return async (fleet, say) => {
     fleet.workloads = ['owners', 'invoices']
     fleet.pauseMs = pauseMs
-    await fleet.use(release)
+    await fleet.use(lastRelease)
     await fleet.start(2)
     await fleet.settled()
     await fleet.use('current')
-    say(`from ${release}: ${await rollWithKill(fleet, victim, runningCount)}`)
-    await fleet.use(release)
-    say(`back to ${release}: ${await rollWithKill(fleet, victim, runningCount)}`)
+    say(`from ${lastRelease}: ${await rollWithKill(fleet, victim, runningCount)}`)
+    await fleet.use(lastRelease)
+    say(`back to ${lastRelease}: ${await rollWithKill(fleet, victim, runningCount)}`)
   }
 }

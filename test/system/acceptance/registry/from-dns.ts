@@ -6,8 +6,6 @@ import { withoutFailure } from '../harness/judge.ts'
 import type { StepsOf } from '../harness/program.ts'
 
 const port = 7_000
-/** The last release with `volumes=false`. */
-const release = '0.12.0'
 
 /** DNS lists every replica of either form, as a headless Service does that is kept during the move. */
 async function besideDns(fleet: Fleet, steps: (discover: string) => Promise<void>): Promise<void> {
@@ -46,25 +44,3 @@ export const fromVolumes: StepsOf<unknown> = (fleet, say) =>
     fleet.variables = withUrl
     say(await withoutFailure(fleet, 'a rollout to the URL again'))
   })
-
-/** "Discovery without volumes" in docs/production/upgrading.md. The judge then stops all replicas, and restores the data. */
-export function fromNoVolumes(hasBackup: boolean): StepsOf<unknown> {
-  return (fleet, say) =>
-    besideDns(fleet, async (discover) => {
-      const withUrl = fleet.variables
-      const withDns = { ENSEMBLE: `${discover}?volumes=false` }
-      const withBackup = { ...withDns, BACKUP: withUrl.ENSEMBLE }
-      fleet.workloads = ['owners', 'invoices']
-      await fleet.use(release)
-      fleet.variables = hasBackup ? withBackup : withDns
-      await fleet.start(3)
-      await fleet.working()
-      fleet.variables = withBackup
-      if (!hasBackup) say(await withoutFailure(fleet, `a rollout of ${release} with backup`))
-      await backedUp(fleet)
-      await fleet.use('current')
-      fleet.variables = withUrl
-      say(await withoutFailure(fleet, 'a rollout of this version with the URL'))
-      await fleet.working()
-    })
-}

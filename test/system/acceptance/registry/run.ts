@@ -17,7 +17,7 @@ import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.
 import { eitherOfTwo, exits, kills } from './crashes.ts'
 import { underEvent } from './database-events.ts'
 import { patienceMs, type Fleet } from '../harness/fleet.ts'
-import { fromNoVolumes, fromVolumes } from './from-dns.ts'
+import { fromVolumes } from './from-dns.ts'
 import { seconds } from '../harness/history.ts'
 import { moves, movesWithDump } from './moves.ts'
 import {
@@ -217,8 +217,6 @@ const programs = {
   'revoked-key-pair': program(revokedKey(2)),
   'revoked-key-alone': program(revokedKey(1)),
   move: program(fromVolumes),
-  'no-volumes': program(fromNoVolumes(false)),
-  'no-volumes-with-backup': program(fromNoVolumes(true)),
   'kills-1-of-1': program(kills(1, 1)),
   'kills-1-of-2': program(kills(1, 2)),
   'kills-2-of-2': program(kills(2, 2)),

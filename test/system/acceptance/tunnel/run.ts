@@ -2,6 +2,7 @@
  * `npm run suite -- tunnel [--short] [names]`: replicas and a client that talk through their database, directly or through
  * PgBouncer. Outcomes are judged, and times only printed. Needs a build, root, iproute2, PostgreSQL and PgBouncer.
  */
+import { lastRelease } from '../../../support/releases.ts'
 import { databaseEvents } from '../harness/database-faults.ts'
 import { program, type StepsOf } from '../harness/program.ts'
 import { runSuite } from '../harness/runner.ts'
@@ -18,7 +19,7 @@ const isolated = {
   failover: through(() => databaseEvents.failover),
   'lossy-failover': through(() => databaseEvents.promotion),
   outage: through(({ outageMs }) => outage(outageMs)),
-  upgrade: releases('0.13.0'),
+  upgrade: releases(lastRelease),
   downgrade: releases('current'),
   'large-data': largeData,
   'scaling-down': scalingDown,

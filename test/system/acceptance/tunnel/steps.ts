@@ -1,6 +1,6 @@
 /** Rollouts, kills and troubles of the database, while all links pass through it. The harness judges the owners and the writes. */
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import type { Version } from '../../../support/releases.ts'
+import { lastRelease, type Version } from '../../../support/releases.ts'
 import type { DatabaseEvent } from '../harness/database-faults.ts'
 import { faultsOfAll, faultsOfOne, plan, seeded, suffer } from '../harness/faults.ts'
 import { patienceMs } from '../harness/fleet.ts'
@@ -28,7 +28,7 @@ export function releases(first: Version | 'current'): StepsOf<Extent> {
     await fleet.use(first)
     const client = await begin(fleet)
     const assertNoRecovery = await watchEnsemble(fleet)
-    for (const version of [first === 'current' ? '0.13.0' : 'current', first] as const) {
+    for (const version of [first === 'current' ? lastRelease : 'current', first] as const) {
       const begunMs = nowMs()
       await fleet.use(version)
       await fleet.roll()

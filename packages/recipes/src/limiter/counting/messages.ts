@@ -23,8 +23,6 @@ export type Message = [
   /** Keeps the format of stored messages. Not read. */
   unused: number,
   deltas: Delta[],
-  /** Always written as true. Otherwise processes of 0.12.0 would log each take at once. */
-  hasRelay?: boolean,
 ]
 
 /** Returns an upper estimate of the size of a delta in MessagePack. */

@@ -219,7 +219,7 @@ export class Exchange {
     const { deltas, isFull } = this.#listener.takeDeltas()
     if (deltas.length > 0 && !isFull) this.#nextRecordMs = this.nowMs + pause.recordMs
     const sentMs = Math.ceil(this.#leaderClock.latestMs)
-    const message: Message = [this.id, this.#sentCount, sentMs, 0, deltas, true]
+    const message: Message = [this.id, this.#sentCount, sentMs, 0, deltas]
     this.#noteWindows(deltas)
     // Set `maxAgeMs` only once the longest window is known. Otherwise a new process would shorten the retention.
     const isKnown = this.#confirmedUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
@@ -239,7 +239,7 @@ export class Exchange {
       if ((await inSession(this.#sessions, signal, find)) === undefined) return
       const checkpoint = await this.#checkpoints.load({ signal, timeoutMs: Infinity })
       if (checkpoint !== undefined)
-        this.#onMessage(['', 0, checkpoint.sentMs, 0, [...checkpoint.deltas], true])
+        this.#onMessage(['', 0, checkpoint.sentMs, 0, [...checkpoint.deltas]])
     }
     return (this.#restoring ??= restore().catch((error: unknown) => {
       // After a permanent error, skip the checkpoint, and rely on the topic alone.
