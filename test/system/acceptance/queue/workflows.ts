@@ -85,8 +85,7 @@ export const upgrade: StepsOf<Extent> = async (fleet, say, { jobCount }) => {
     await until('the orders are approved', () => areAllApproved(fleet), patienceMs)
     await fleet.stop([webhook])
     await orderUpTo(fleet, (last += share))
-    const { sleeping, awaitingSignal } = await countsOf(fleet, fleet.ids[0]!)
-    assert.ok(sleeping > 0 && awaitingSignal > 0, 'workflows sleep and wait')
+    const { sleeping, awaitingSignal } = await onceSuspended(fleet, share / 2)
 
     const old = fleet.ids
     fleet.program = next
@@ -125,6 +124,18 @@ async function startWebhook(fleet: Fleet): Promise<number> {
 
 function countsOf(fleet: Fleet, id: number): Promise<QueueCounts> {
   return fleet.ask(id, 'counts', patienceMs)
+}
+
+/** Returns the counts once workflows sleep, and this many wait for a signal. */
+async function onceSuspended(fleet: Fleet, waitingCount: number): Promise<QueueCounts> {
+  const counts = (): Promise<QueueCounts> => countsOf(fleet, fleet.ids[0]!)
+  const areSuspended = async (): Promise<boolean> => {
+    await sleep(250)
+    const { sleeping, awaitingSignal } = await counts()
+    return sleeping > 0 && awaitingSignal >= waitingCount
+  }
+  await until('workflows sleep and wait', areSuspended, patienceMs)
+  return counts()
 }
 
 async function areAllApproved({ server: { postgres } }: Fleet): Promise<boolean> {
