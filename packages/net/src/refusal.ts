@@ -4,8 +4,7 @@
  * other's log: each makes its own sentence.
  */
 import type { PeerId } from '@conclave/core/internal'
-import { tooOld, type Clock } from '@conclave/runtime'
-import type { LinkRefusal } from './transport.ts'
+import { tooOld } from '@conclave/runtime'
 
 /** These numbers are sent to other peers. They are never reused. */
 export const refusalCodes = {
@@ -277,41 +276,4 @@ function wrongPeer({ answeredBy, takenFor }: RefusalFacts, them: string): [strin
   return answeredBy === undefined
     ? [`${them} takes us for peer ${takenFor ?? 0}`, checkAddresses]
     : [`the address of ${them} is answered by peer ${answeredBy}`, checkAddresses]
-}
-
-/** How long the same refusal is not reported again, and how many refusals are remembered for that. */
-const repeatMs = 60_000
-const maxRemembered = 256
-
-/**
- * Lets the same refusal through once a minute, so that a peer that tries ten times a second does not fill
- * a log.
- */
-export class RefusalLog {
-  readonly #clock: Clock
-  readonly #reportedAt = new Map<string, number>()
-
-  constructor(clock: Clock) {
-    this.#clock = clock
-  }
-
-  /** True if this refusal was not reported within the last minute. */
-  admits(refusal: LinkRefusal): boolean {
-    const key = `${refusal.peer} ${refusal.by} ${refusal.code}`
-    const now = this.#clock.nowMs()
-    const reportedAt = this.#reportedAt.get(key)
-    if (reportedAt !== undefined && now - reportedAt < repeatMs) return false
-    // The oldest one is removed first: a Map keeps the order of insertion.
-    this.#reportedAt.delete(key)
-    const [oldest] = this.#reportedAt.keys()
-    if (this.#reportedAt.size >= maxRemembered && oldest !== undefined)
-      this.#reportedAt.delete(oldest)
-    this.#reportedAt.set(key, now)
-    return true
-  }
-
-  /** Reports all refusals again, because the cause of some may be fixed. */
-  forget(): void {
-    this.#reportedAt.clear()
-  }
 }

@@ -1,12 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import {
-  describeRefusal,
-  refusalCodeOf,
-  refusalCodes,
-  RefusalLog,
-  type RefusalCode,
-} from '../src/refusal.ts'
-import type { LinkRefusal } from '../src/transport.ts'
+import { describeRefusal, refusalCodeOf, refusalCodes, type RefusalCode } from '../src/refusal.ts'
+import { Notices } from '../src/tcp/notices.ts'
+import type { LinkRefusal, TransportListener } from '../src/transport.ts'
 import { FakeClock } from './fake-clock.ts'
 
 const codes = Object.keys(refusalCodes) as RefusalCode[]
@@ -53,34 +48,23 @@ describe('refusals in words', () => {
   })
 })
 
-describe('the refusal log', () => {
-  test('reports the same refusal once a minute, and another peer or code at once', () => {
-    const clock = new FakeClock()
-    const log = new RefusalLog(clock)
+test('the same refusal is reported once a minute or after forgetRefusals, and another peer or code at once', () => {
+  const clock = new FakeClock()
+  const reported: LinkRefusal[] = []
+  const listener: Partial<TransportListener> = { onRefused: (one) => void reported.push(one) }
+  const notices = new Notices(listener as TransportListener, clock, (task) => task())
+  const isReported = (one: LinkRefusal): boolean => {
+    notices.addRefusal(one)
+    return reported.pop() === one
+  }
 
-    expect(log.admits(refusal('STRANGER'))).toBe(true)
-    clock.advance(59_999)
-    expect(log.admits(refusal('STRANGER'))).toBe(false)
-    expect(log.admits(refusal('STRANGER', 3))).toBe(true)
-    expect(log.admits(refusal('WRONG_SECRET'))).toBe(true)
-    clock.advance(1)
-    expect(log.admits(refusal('STRANGER'))).toBe(true)
-  })
-
-  test('reports every refusal again after forget', () => {
-    const log = new RefusalLog(new FakeClock())
-    log.admits(refusal('STRANGER'))
-
-    log.forget()
-
-    expect(log.admits(refusal('STRANGER'))).toBe(true)
-  })
-
-  test('remembers a limited number, and forgets the oldest first', () => {
-    const log = new RefusalLog(new FakeClock())
-    for (let peer = 0; peer < 257; peer += 1) log.admits(refusal('STRANGER', peer))
-
-    expect(log.admits(refusal('STRANGER', 256))).toBe(false)
-    expect(log.admits(refusal('STRANGER', 0))).toBe(true)
-  })
+  expect(isReported(refusal('STRANGER'))).toBe(true)
+  clock.advance(59_999)
+  expect(isReported(refusal('STRANGER'))).toBe(false)
+  expect(isReported(refusal('STRANGER', 3))).toBe(true)
+  expect(isReported(refusal('WRONG_SECRET'))).toBe(true)
+  clock.advance(1)
+  expect(isReported(refusal('STRANGER'))).toBe(true)
+  notices.forgetRefusals()
+  expect(isReported(refusal('STRANGER'))).toBe(true)
 })

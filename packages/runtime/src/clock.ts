@@ -1,6 +1,6 @@
 /**
  * The clock of a peer, its store, its links and its sessions. They do not read the time from the platform, but
- * get a `Clock`, so that tests can control the time.
+ * get a `Clock`, so that tests can control the time. The recipes have a smaller `Clock`, which is public: applications implement it.
  */
 import { performance as realPerformance } from 'node:perf_hooks'
 import { maxClockNoiseMs } from '@conclave/core/internal'

@@ -92,3 +92,4 @@ export {
 export { tooOld } from './too-old.ts'
 export { Tuple, type TupleFormat } from './tuple.ts'
 export { deduplicationKey, warn, warnAtExit, warnInTest } from './warning.ts'
+export { divideTimeout } from './time-limits.ts'

@@ -7,6 +7,7 @@
  */
 import { formatAddress } from '../ensemble/configuration.ts'
 import type { PeerId } from '../ids.ts'
+import { Throttle } from '../throttle.ts'
 import type { Learner } from './learner.ts'
 import type { ZabState } from './state.ts'
 
@@ -23,7 +24,7 @@ export class StarvationMemory {
   /** How late this peer's own thread runs. */
   lateMs = 0
   handedOverMs = -Infinity
-  warnedMs = -Infinity
+  readonly warnings = new Throttle(rewarnMs)
   /** Returns true for a voter that would soon hand over again, such as one that is stopping. */
   isUnfit: (peer: PeerId) => boolean = () => false
 }
@@ -85,8 +86,7 @@ export class Starvation {
 
   #maybeWarn({ peer, lateMs }: Pick<Learner, 'peer' | 'lateMs'>, bestMs: number): void {
     const { id, nowMs, members, outbox, starvation: own } = this.#state
-    if (nowMs - own.warnedMs < rewarnMs) return
-    own.warnedMs = nowMs
+    if (!own.warnings.admits(nowMs)) return
     const address = members.find((one) => one.id === peer)?.address
     const name = `${peer === id ? 'this replica, ' : ''}peer ${String(peer)}${address ? ` at ${formatAddress(address)}` : ''}`
     const message = `a replica is short of CPU: ${name}. Its thread runs ${String(lateMs)} ms late, and that of the fastest replica ${String(bestMs)} ms. The others wait for it only if they need its vote. Raise its limit of CPU, or move it to a machine with less load`

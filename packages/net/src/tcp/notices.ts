@@ -2,8 +2,8 @@
  * Queues a transport's events, and delivers them to its listener: in order, at the end of the tick in which they
  * happen, and never inside a call to the transport.
  */
+import { Throttle } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
-import { RefusalLog } from '../refusal.ts'
 import type { LinkRefusal, TransportListener } from '../transport.ts'
 
 /** Runs a task soon, but not inside the call. */
@@ -11,14 +11,16 @@ export type Schedule = (task: () => void) => void
 
 export class Notices {
   readonly #listener: TransportListener
-  readonly #refusals: RefusalLog
+  readonly #clock: Clock
+  /** A refused peer tries again ten times a second. */
+  readonly #refusals = new Throttle<string>(60_000, 256)
   readonly #schedule: Schedule
   #waiting: ((listener: TransportListener) => void)[] = []
   #closed = false
 
   constructor(listener: TransportListener, clock: Clock, schedule: Schedule) {
     this.#listener = listener
-    this.#refusals = new RefusalLog(clock)
+    this.#clock = clock
     this.#schedule = schedule
   }
 
@@ -30,12 +32,14 @@ export class Notices {
 
   /** Adds a refusal, unless the same one was reported within the last minute. */
   addRefusal(refusal: LinkRefusal): void {
-    if (this.#refusals.admits(refusal)) this.add((listener) => listener.onRefused(refusal))
+    const key = `${refusal.peer} ${refusal.by} ${refusal.code}`
+    if (this.#refusals.admits(this.#clock.nowMs(), key))
+      this.add((listener) => listener.onRefused(refusal))
   }
 
   /** Reports every refusal again from now on. */
   forgetRefusals(): void {
-    this.#refusals.forget()
+    this.#refusals.reset()
   }
 
   /** Stops all events. */

@@ -38,6 +38,21 @@ export class Heap<Item> {
     return this.#items[0]
   }
 
+  /** Yields the items from the first on, without removing them. Do not change the heap meanwhile. */
+  *inOrder(): Generator<Item> {
+    const items = this.#items
+    // The positions below the yielded items, the next one last.
+    const frontier = items.length > 0 ? [0] : []
+    for (let at = frontier.pop(); at !== undefined; at = frontier.pop()) {
+      yield items[at] as Item
+      for (const below of [2 * at + 1, 2 * at + 2].filter((one) => one < items.length)) {
+        const isLater = (one: number): boolean =>
+          this.#isBefore(items[below] as Item, items[one] as Item)
+        frontier.splice(frontier.findLastIndex(isLater) + 1, 0, below)
+      }
+    }
+  }
+
   /** Adds the item, or moves it to its place after what it is ordered by has changed. */
   set(item: Item): void {
     this.#settle(item, this.#positions.get(item) ?? this.#items.push(item) - 1)

@@ -3,6 +3,7 @@
  * handshake. A rejected client only sees a closed socket, so the reason is reported to the peer for the operator.
  */
 import type { Socket } from 'node:net'
+import { Throttle } from '@conclave/core/internal'
 import type { EndpointHost } from './host/endpoint-host.ts'
 import { clientAddress, localAddress } from './client-connection.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
@@ -20,8 +21,7 @@ export class Admission {
   /** How many connections may be accepted now; refilled at `maxConnectionsPerSecond`. */
   #tokens: number
   #filledMs: number
-  /** When each limit was last reported. Has at most `maxReports` keys. */
-  readonly #reportedMs = new Map<string, number>()
+  readonly #reports = new Throttle<string>(reportIntervalMs)
 
   constructor(limits: EndpointLimits, host: Pick<EndpointHost, 'clock' | 'onClientRefused'>) {
     this.#limits = limits
@@ -77,14 +77,8 @@ export class Admission {
 
   #report(key: string, address: string, reason: string): void {
     const nowMs = this.#host.clock.nowMs()
-    // The oldest entries are first, because a key is only added again after its removal.
-    for (const [old, reportedMs] of this.#reportedMs) {
-      if (nowMs - reportedMs < reportIntervalMs) break
-      this.#reportedMs.delete(old)
-    }
-    if (this.#reportedMs.has(key) || this.#reportedMs.size >= maxReports) return
-    this.#reportedMs.set(key, nowMs)
-    this.#host.onClientRefused(address, `refused a client: ${reason}`)
+    if (this.#reports.recentCount(nowMs) < maxReports && this.#reports.admits(nowMs, key))
+      this.#host.onClientRefused(address, `refused a client: ${reason}`)
   }
 
   #takeToken(): boolean {

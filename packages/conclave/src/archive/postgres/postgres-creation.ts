@@ -1,6 +1,12 @@
 /** Creates one of Conclave's tables at its first use. */
 import type { PostgresTable } from '../url/postgres-options.ts'
-import { adviceOnPublications, isLostCreation, postgresFailure } from './postgres-errors.ts'
+import {
+  adviceOnPublications,
+  isLostCreation,
+  isMissingTable,
+  isSerializationFailure,
+  postgresFailure,
+} from './postgres-errors.ts'
 import type { PostgresLane } from './postgres-lane.ts'
 import { statementsFor } from './postgres-statements.ts'
 
@@ -8,6 +14,26 @@ import { statementsFor } from './postgres-statements.ts'
 export interface Creation {
   readonly place: PostgresTable
   readonly statement: string
+}
+
+const maxAttempts = 4
+
+/** Repeats a query after a serialization failure, and after `create` if its table is missing. Rejects with `failureOf` any other error. */
+export async function queryOrCreate<T>(
+  query: () => Promise<T>,
+  create: () => Promise<void>,
+  failureOf: (error: unknown) => Error,
+): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await query()
+    } catch (error) {
+      const isMissing = isMissingTable(error)
+      if (attempt === maxAttempts || !(isMissing || isSerializationFailure(error)))
+        throw failureOf(error)
+      if (isMissing) await create()
+    }
+  }
 }
 
 /** Resolves too if another process has just created the table. */

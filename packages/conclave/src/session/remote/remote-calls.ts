@@ -5,7 +5,7 @@
  * Invariant C1: a failed write reports its outcome as `not-applied` or `unknown`.
  */
 import { CoordinationError, type Limits, type Zxid } from '@conclave/core/internal'
-import type { ReadOptions } from '@conclave/core'
+import type { Call, ReadOptions } from '@conclave/core'
 import {
   ClientCall,
   syncForReadRequest,
@@ -15,7 +15,7 @@ import {
   type NoAnswer,
   refinedError,
 } from '@conclave/zookeeper'
-import type { Clock } from '@conclave/runtime'
+import { divideTimeout, type Clock } from '@conclave/runtime'
 import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import type { SessionLife } from '../session-life.ts'
 import { attempt } from '../attempt.ts'
@@ -64,6 +64,15 @@ export class RemoteCalls {
   /** True after the first call of `ask`. */
   get hasAsked(): boolean {
     return this.#hasAsked
+  }
+
+  /** For a call of several requests. The returned function gives the limits of the next one, or throws `TIMEOUT`. */
+  remainingLimits(call: Call | undefined, what: string): () => Call {
+    const timeOut = (): never => {
+      const message = `${what} took longer than its timeoutMs of ${String(call?.timeoutMs)}: nothing came of it`
+      throw new CoordinationError('TIMEOUT', message)
+    }
+    return divideTimeout(call, () => this.clock.nowMs(), timeOut)
   }
 
   /** Sends a request after all earlier ones. A linearizable read gets a `sync` before it. */

@@ -18,7 +18,6 @@ import { publicAcl } from '../../options/call-arguments.ts'
 import { refuseAborted } from '../../platform/cancellation.ts'
 import type { RemoteCalls, Reply } from './remote-calls.ts'
 import { readRefusal } from './remote-errors.ts'
-import { RemainingTime } from './remaining-time.ts'
 
 /** The poll interval of `reached()`. */
 const reachedPollMs = 50
@@ -95,9 +94,9 @@ export class RemoteReads {
   async reached(zxid: Zxid, call: Call | undefined, seen: () => Zxid): Promise<void> {
     const subject = { what: `reached ${formatZxid(zxid)}` }
     refuseAborted(call, subject.what)
-    const remaining = new RemainingTime(call, this.#calls.clock)
+    const remaining = this.#calls.remainingLimits(call, subject.what)
     while (seen() < zxid) {
-      const reply = await this.#calls.ask(syncRequest(), subject, remaining.callFor(subject.what))
+      const reply = await this.#calls.ask(syncRequest(), subject, remaining())
       if (reply.type === 'refused') throw readRefusal(reply.error, subject.what)
       if (reply.value >= zxid) return
       await new Promise<void>((resolve) => {

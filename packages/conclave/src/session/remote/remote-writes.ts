@@ -38,7 +38,6 @@ import { attempt } from '../attempt.ts'
 import type { CallAnswers } from '../session-backend.ts'
 import type { RemoteCalls, Reply } from './remote-calls.ts'
 import { noAnswer, readRefusal, writeRefusal } from './remote-errors.ts'
-import { RemainingTime } from './remaining-time.ts'
 
 /** From this size on, a batch's buffer is freed with its answer. Under load, those would be a fifth of the thread's dead buffers. */
 const minFreedBytes = 8 * 1024
@@ -173,15 +172,11 @@ export class RemoteWrites {
     request: Request<'create'>,
     call: Call | undefined,
   ): Promise<CreatedZnode> {
-    const remaining = new RemainingTime(call, this.#calls.clock)
+    const remaining = this.#calls.remainingLimits(call, describeWrite(request))
     const isRace = (error: number, index: number, last: number): boolean =>
       error === wireErrors.noNode || (error === wireErrors.nodeExists && index < last)
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-      const reply = await this.#send(
-        createRequest(whole),
-        request,
-        remaining.callFor(describeWrite(request)),
-      )
+      const reply = await this.#send(createRequest(whole), request, remaining())
       if (reply.type === 'done') return reply.value
       if (reply.error !== wireErrors.noNode) throw writeRefusal(reply.error, request, request.path)
       const missing = await this.#missingAncestors(whole.path, request, remaining)
@@ -190,9 +185,7 @@ export class RemoteWrites {
       })
       const outcome = await this.#multi([...ancestors, whole], request, remaining)
       if (outcome.type === 'committed') {
-        return this.#withStat(lastCreated(outcome), outcome.zxid, request, () =>
-          remaining.callFor(describeWrite(request)),
-        )
+        return this.#withStat(lastCreated(outcome), outcome.zxid, request, remaining)
       }
       const { index, error } = outcome
       this.#calls.noteRefusal(error)
@@ -224,10 +217,10 @@ export class RemoteWrites {
   async #missingAncestors(
     path: string,
     request: Request<'create'>,
-    remaining: RemainingTime,
+    remaining: () => Call,
   ): Promise<string[]> {
     const ancestors = ancestorsOf(path).slice(1)
-    const call = remaining.callFor(describeWrite(request))
+    const call = remaining()
     const replies = await Promise.all(
       ancestors.map((one) => this.#send(existsRequest(one), request, call)),
     )
@@ -246,14 +239,10 @@ export class RemoteWrites {
     request: Request<'delete'>,
     call: Call | undefined,
   ): Promise<void> {
-    const remaining = new RemainingTime(call, this.#calls.clock)
+    const remaining = this.#calls.remainingLimits(call, describeWrite(request))
     const { version } = request
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-      const reply = await this.#send(
-        deleteRequest(path, version),
-        request,
-        remaining.callFor(describeWrite(request)),
-      )
+      const reply = await this.#send(deleteRequest(path, version), request, remaining())
       if (reply.type === 'done') return
       if (reply.error !== wireErrors.notEmpty)
         throw writeRefusal(reply.error, request, request.path)
@@ -277,13 +266,13 @@ export class RemoteWrites {
   async #listDescendants(
     root: string,
     request: Request<'delete'>,
-    remaining: RemainingTime,
+    remaining: () => Call,
   ): Promise<string[]> {
     const found: string[] = []
     const open = [root]
     while (open.length > 0) {
       const paths = open.splice(0, listsAtATime)
-      const call = remaining.callFor(describeWrite(request))
+      const call = remaining()
       const replies = await Promise.all(
         paths.map((path) => this.#send(childrenRequest(path), request, call)),
       )
@@ -305,13 +294,9 @@ export class RemoteWrites {
   #multi(
     operations: readonly Operation[],
     request: TreeRequest,
-    remaining: RemainingTime,
+    remaining: () => Call,
   ): Promise<MultiOutcome> {
-    return this.#sendOrThrow(
-      multiRequest(operations),
-      request,
-      remaining.callFor(describeWrite(request)),
-    )
+    return this.#sendOrThrow(multiRequest(operations), request, remaining())
   }
 
   /** Returns the operation with the chroot in its path. */

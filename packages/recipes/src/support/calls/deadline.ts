@@ -1,7 +1,7 @@
 /** Enforces the `signal` and `timeoutMs` options of one recipe call. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { beginCall } from '@conclave/runtime'
+import { beginCall, divideTimeout } from '@conclave/runtime'
 import { link, listen, orAborted, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import { localMsOf, startTimeout, withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
@@ -111,14 +111,7 @@ export class Deadline {
  * next request. Unlike with a `Deadline`, the session enforces them, with its own clock and its own errors.
  */
 export function remainingLimits(call: Call | undefined, clock: Clock): () => Call {
-  const { signal, timeoutMs } = call ?? {}
-  if (timeoutMs === undefined) return () => ({ signal })
-  const endMs = localMsOf(clock) + timeoutMs
-  // A clock without a monotonic time can go back.
-  return () => ({
-    signal,
-    timeoutMs: Math.min(timeoutMs, Math.max(1, Math.ceil(endMs - localMsOf(clock)))),
-  })
+  return divideTimeout(call, () => localMsOf(clock))
 }
 
 /**

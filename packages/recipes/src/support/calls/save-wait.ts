@@ -1,6 +1,6 @@
 /** One wait of durable work for the bucket: calls `Session.saved`, reports a long wait, and explains a failed one. */
 import { CoordinationError, type Session, type Zxid } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
+import { messageOf, Throttle } from '@conclave/core/internal'
 import { after, link, type Abortable } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
@@ -9,7 +9,7 @@ import { codeOf } from '../error-codes.ts'
 const longWaitMs = 10_000
 /** A session reports at most one wait in this time, however many calls wait. */
 const reportMs = 60_000
-const reportedMs = new WeakMap<Session, number>()
+const throttles = new WeakMap<Session, Throttle>()
 
 interface Reporter {
   readonly clock: Clock
@@ -69,8 +69,8 @@ export class SaveWait {
 
   #report(session: Session): void {
     const { clock, onError } = this.#reporter
-    if (Math.abs(clock.now() - (reportedMs.get(session) ?? -Infinity)) < reportMs) return
-    reportedMs.set(session, clock.now())
+    const throttle = throttles.getOrInsertComputed(session, () => new Throttle(reportMs))
+    if (!throttle.admits(clock.now())) return
     const message = `${this.#name} has waited for ${String(longWaitMs)} ms, and continues to wait: ${this.#reason}`
     onError(new CoordinationError('TIMEOUT', message, { outcome: 'unknown' }), this.#name)
   }

@@ -11,13 +11,8 @@ import {
 } from '@conclave/recipes'
 import { loadSdk } from '../../sdk/load-sdk.ts'
 import { commitOrderOf } from '../postgres-commit-order.ts'
-import { createTable, refusePublished } from '../postgres-creation.ts'
-import {
-  codeOf,
-  isMissingTable,
-  isSerializationFailure,
-  postgresFailure,
-} from '../postgres-errors.ts'
+import { createTable, queryOrCreate, refusePublished } from '../postgres-creation.ts'
+import { codeOf, postgresFailure } from '../postgres-errors.ts'
 import { PostgresHosts } from '../postgres-hosts.ts'
 import { PostgresLane } from '../postgres-lane.ts'
 import { PostgresPasswords } from '../postgres-passwords.ts'
@@ -25,8 +20,6 @@ import type { Driver, Row } from '../postgres-session.ts'
 import { sqlName, sqlNameOf, stopTruncation } from '../postgres-statements.ts'
 import { outboxCreationOf, type OutboxPlace } from '../postgres-outbox-table.ts'
 import { outboxStatementsFor, type OutboxStatements } from './outbox-statements.ts'
-
-const maxAttempts = 4
 
 export class PostgresOutbox implements OutboxTable {
   readonly #place: OutboxPlace
@@ -135,20 +128,14 @@ export class PostgresOutbox implements OutboxTable {
     }
   }
 
-  async #attempt(statement: string, values: unknown[], signal: AbortSignal): Promise<Row[]> {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        return await this.#lane.query(statement, values, signal)
-      } catch (error) {
-        const isMissing = isMissingTable(error)
-        if (attempt === maxAttempts || !(isMissing || isSerializationFailure(error)))
-          throw this.#failureOf(error)
-        if (!isMissing) continue
-        const creation = outboxCreationOf(this.#place)
-        await refusePublished(this.#lane, creation, signal)
-        await createTable(this.#lane, creation, signal)
-      }
+  #attempt(statement: string, values: unknown[], signal: AbortSignal): Promise<Row[]> {
+    const query = (): Promise<Row[]> => this.#lane.query(statement, values, signal)
+    const create = async (): Promise<void> => {
+      const creation = outboxCreationOf(this.#place)
+      await refusePublished(this.#lane, creation, signal)
+      await createTable(this.#lane, creation, signal)
     }
+    return queryOrCreate(query, create, (error) => this.#failureOf(error))
   }
 
   /** Row-level security raises no error. A row that it hides would never run, and one that it keeps from deletion would run again. */

@@ -3,6 +3,7 @@
  * save-requests.ts has the leader's side.
  */
 import type { ArchiveOptions } from '../../../step/archive.ts'
+import { Throttle } from '../../../throttle.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { Zab } from '../../../zab/zab.ts'
 import type { Zxid } from '../../../zxid.ts'
@@ -23,7 +24,7 @@ export class Saves {
   /** The last request that the current leader has got. */
   #sentUpTo = 0
   #failure: string | undefined
-  #warnedMs = -Infinity
+  readonly #warnings = new Throttle(rewarnMs)
 
   constructor(parts: SaveParts) {
     this.#parts = parts
@@ -56,8 +57,7 @@ export class Saves {
   onRefusal(): void {
     const { state, options } = this.#parts
     this.#confirm(this.wantedUpTo)
-    if (state.nowMs < this.#warnedMs + rewarnMs) return
-    this.#warnedMs = state.nowMs
+    if (!this.#warnings.admits(state.nowMs)) return
     const message = `the leader lacks the option backup, so nothing is uploaded to ${options.label}, and durable work does not wait. That is normal during a rollout that adds the option. Otherwise give it to every replica`
     state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }

@@ -9,6 +9,7 @@
  */
 import type { Replica } from '../../../state/replica.ts'
 import type { ArchiveEvent, ArchiveOptions, Chain, Head } from '../../../step/archive.ts'
+import { Throttle } from '../../../throttle.ts'
 import type { Checkpoints } from '../../../zab/checkpoints.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import { samePageEnd, type Zxid } from '../../../zxid.ts'
@@ -80,7 +81,7 @@ export class Uploads {
   #nextSnapshotMs = -Infinity
   #failedMs = -Infinity
   #failureCount = 0
-  readonly #compactionFailures = { count: 0, warnedMs: -Infinity }
+  readonly #compactionFailures = { count: 0, warnings: new Throttle(rewarnMs) }
   #nextCheckMs: number | undefined
   /** How long a leader that stops waits for a check of the chain. */
   #checkWaitMs = lastCheckMs
@@ -196,8 +197,7 @@ export class Uploads {
     const { state, options } = this.#parts
     const failures = this.#compactionFailures
     failures.count = failure === undefined ? 0 : failures.count + 1
-    if (failures.count < warnedCompactionCount || state.nowMs < failures.warnedMs + rewarnMs) return
-    failures.warnedMs = state.nowMs
+    if (failures.count < warnedCompactionCount || !failures.warnings.admits(state.nowMs)) return
     const message = `no snapshot reaches ${options.label}, so it grows, and a restore takes longer. Writes continue. The cause: ${String(failure)}`
     state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
