@@ -1,6 +1,6 @@
 /** The part of the dashboard's search that the overview cannot answer: the ids of jobs, and the keys of stored schedules and of maps. */
 import type { Session } from '@conclave/core'
-import { findPlanKeys, readMapEntry, type Overview } from '@conclave/recipes'
+import { findScheduleKeys, readMapEntry, type Overview } from '@conclave/recipes'
 import { jobsMeantBy } from './job-lists.ts'
 import { jobListHref, znodeHref } from './links.ts'
 import { html, named, type Markup } from './markup.ts'
@@ -19,7 +19,7 @@ export async function findKeys(
   nowMs: number,
 ): Promise<Markup[]> {
   const ofSchedules = schedules.map(async ({ path, name, group }) => {
-    const keys = await findPlanKeys(session, path, searchedIn(text), maxKeys + 1, call)
+    const keys = await findScheduleKeys(session, path, searchedIn(text), maxKeys + 1, call)
     const place = html`<small>${group} · stored schedules ${name}</small>`
     return keys.map((key, at) =>
       at < maxKeys

@@ -4,10 +4,10 @@
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import {
-  findPlanKeys,
+  findScheduleKeys,
   listPlans,
   PlanControl,
-  planKeysByNextTime,
+  scheduleKeysByNextTime,
   type SchedulesState,
   type StoredPlan,
 } from '@conclave/recipes'
@@ -150,10 +150,10 @@ async function chosenPage(
 ): Promise<Page> {
   const wanted = searchedIn(query.get('find') ?? '').toLowerCase()
   const keys = isOrdered
-    ? (await planKeysByNextTime(session, path, { timeoutMs })).filter((key) =>
+    ? (await scheduleKeysByNextTime(session, path, { timeoutMs })).filter((key) =>
         key.toLowerCase().includes(wanted),
       )
-    : await findPlanKeys(session, path, wanted, maxChosen, { timeoutMs })
+    : await findScheduleKeys(session, path, wanted, maxChosen, { timeoutMs })
   const { shown, links } = paged(keys, pageSize, query, 'page', 'plans')
   const found = await Promise.all(
     shown.map((key) => new PlanControl(session, path, key).get({ read: 'local', timeoutMs })),

@@ -30,7 +30,11 @@ export {
   type OverviewOptions,
 } from './overview/overview.ts'
 export type { PartitionMember, PartitionsState } from './overview/partitions.ts'
-export { planKeysByNextTime, type FailedPlan, type SchedulesState } from './overview/schedules.ts'
+export {
+  scheduleKeysByNextTime,
+  type FailedPlan,
+  type SchedulesState,
+} from './overview/schedules.ts'
 export type { Place } from './overview/places.ts'
 export {
   countQueues,
@@ -73,7 +77,7 @@ export {
 export type { PartitionOwner, PartitionWork } from './partitions/partition-run.ts'
 export type { PlanFunction, PlanOptions, Schedules, SchedulesOptions } from './app/schedules.ts'
 export {
-  findPlanKeys,
+  findScheduleKeys,
   listPlans,
   type PlanListOptions,
   type PlanPage,

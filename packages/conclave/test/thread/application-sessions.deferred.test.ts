@@ -12,7 +12,7 @@ import type { Driver } from '../../src/peer/driver/driver.ts'
 import { ApplicationSessions } from '../../src/thread/worker-side/application-sessions.ts'
 import { SharedPeerState, SharedSessionState } from '../../src/thread/messages/shared-state.ts'
 import type { ToApplication } from '../../src/thread/messages/messages.ts'
-import { Outbox } from '../../src/thread/messages/outbox.ts'
+import { MessageBatcher } from '../../src/thread/messages/message-batcher.ts'
 
 const id = makeZxid(1, 1) as number as SessionId
 const zxid = makeZxid(1, 2)
@@ -35,11 +35,11 @@ describe('ApplicationSessions', () => {
   beforeEach(() => {
     sent = []
     deadlineMs = 9_000
-    const outbox = new Outbox<ToApplication>(
+    const batcher = new MessageBatcher<ToApplication>(
       (messages) => sent.push(...messages),
       (flush) => flush(),
     )
-    sessions = new ApplicationSessions(new SharedPeerState(), outbox, { keepsStalled: false })
+    sessions = new ApplicationSessions(new SharedPeerState(), batcher, { keepsStalled: false })
     let lastCall = 0
     const driver = {
       limits: { ...defaultLimits, maxWatchBytes: 1 },

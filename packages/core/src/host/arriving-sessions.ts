@@ -12,7 +12,7 @@ import type { ErrorCode, Outcome } from '../errors.ts'
 import type { CallId, Event } from '../step/events.ts'
 import type { PeerId, SessionId } from '../ids.ts'
 import type { Limits } from '../limits.ts'
-import type { Outbox } from '../step/outbox.ts'
+import type { StepOutput } from '../step/step-output.ts'
 import { passwordKey } from '../session/session-table.ts'
 import type { SessionRecord } from '../tree/snapshot.ts'
 import type { ForwardedWrites } from './forwarded-writes.ts'
@@ -31,20 +31,20 @@ export class ArrivingSessions {
   /** This peer's server id. */
   host: PeerId
   readonly #limits: Limits
-  readonly #outbox: Outbox
+  readonly #output: StepOutput
   readonly #sessions: ForwardedWrites
   readonly #deadlines: LocalDeadlines
 
   constructor(
     id: PeerId,
     limits: Limits,
-    outbox: Outbox,
+    output: StepOutput,
     sessions: ForwardedWrites,
     deadlines: LocalDeadlines,
   ) {
     this.host = id
     this.#limits = limits
-    this.#outbox = outbox
+    this.#output = output
     this.#sessions = sessions
     this.#deadlines = deadlines
   }
@@ -91,7 +91,7 @@ export class ArrivingSessions {
     const { call, sentMs } = requested
     this.#sessions.open(id, timeoutMs, hostedSince)
     this.#deadlines.open(id, timeoutMs, sentMs ?? this.#deadlines.nowMs)
-    this.#outbox.add({ type: 'open-session', call, session: id, timeoutMs })
+    this.#output.add({ type: 'open-session', call, session: id, timeoutMs })
   }
 
   /** Opens a session that moved here, if a call still waits for it. */
@@ -109,7 +109,7 @@ export class ArrivingSessions {
     // request, from a cancelled call or from before a restart, so it does not show when the client
     // was last alive.
     this.#deadlines.open(id, timeoutMs, -Infinity)
-    this.#outbox.add({ type: 'open-session', call: requested.call, session: id, timeoutMs })
+    this.#output.add({ type: 'open-session', call: requested.call, session: id, timeoutMs })
   }
 
   onEnded(id: SessionId): void {
@@ -175,6 +175,6 @@ export class ArrivingSessions {
   /** A request that was sent may still be applied, so its outcome is `unknown`. */
   #fail(call: CallId, code: ErrorCode, sentMs: number | null, detail: string): void {
     const outcome: Outcome = sentMs === null ? 'not-applied' : 'unknown'
-    this.#outbox.add({ type: 'fail-session', call, code, outcome, detail })
+    this.#output.add({ type: 'fail-session', call, code, outcome, detail })
   }
 }

@@ -20,7 +20,7 @@ import type { RequestId, SessionId } from '../ids.ts'
 import type { Limits } from '../limits.ts'
 import type { ReadBefore, WireWatchChange } from '../session/wire-watches.ts'
 import type { ReadingBefore } from '../step/effects.ts'
-import type { Outbox } from '../step/outbox.ts'
+import type { StepOutput } from '../step/step-output.ts'
 import { advanceZxid, type Zxid } from '../zxid.ts'
 import { CallQueue } from './call-queue.ts'
 import { Fifo } from '../fifo.ts'
@@ -49,7 +49,7 @@ export class ForwardedWrites {
   readonly kept = new ReplyCache()
   readonly readings = new SharedReadings()
   readonly #limits: Limits
-  readonly #outbox: Outbox
+  readonly #output: StepOutput
   readonly #source: ReadSource | undefined
   readonly #sessions = new Map<SessionId, HostedSession>()
   /** Every write whose caller still waits. */
@@ -61,9 +61,9 @@ export class ForwardedWrites {
   /** Number of abandoned writes in `#waiting`. */
   #abandonedCount = 0
 
-  constructor(limits: Limits, outbox: Outbox, source?: ReadSource) {
+  constructor(limits: Limits, output: StepOutput, source?: ReadSource) {
     this.#limits = limits
-    this.#outbox = outbox
+    this.#output = output
     this.#source = source
   }
 
@@ -237,7 +237,7 @@ export class ForwardedWrites {
       if (znode === undefined) return undefined
       return mayRead(znode, session.identities) ? this.readings.of(znode) : 'forbidden'
     })
-    this.#outbox.deliver(session.id, { type: 'wire-readings', call, zxid, readings })
+    this.#output.deliver(session.id, { type: 'wire-readings', call, zxid, readings })
   }
 
   /** Answers the call of a request whose txn is applied here, unless its caller has cancelled. */
@@ -263,7 +263,7 @@ export class ForwardedWrites {
 
   #cacheAndDeliver(session: HostedSession, requestId: RequestId, answer: KeptAnswer): void {
     if (session.isNumbered) this.kept.keep(session.id, requestId, answer)
-    this.#outbox.deliver(session.id, answer)
+    this.#output.deliver(session.id, answer)
   }
 
   /** Removes the session's oldest write. Returns its call, or `null` if the caller has cancelled. */
@@ -322,7 +322,7 @@ export class ForwardedWrites {
     }
     const kept = this.kept.find(session.id, requestId)
     if (kept !== undefined) {
-      this.#outbox.deliver(session.id, { ...kept, call })
+      this.#output.deliver(session.id, { ...kept, call })
     } else if (requestId < next) {
       const detail = 'the write was sent before, and its answer is no longer known'
       this.#fail(session, call, 'RESULT_LOST', 'unknown', detail)
@@ -340,7 +340,7 @@ export class ForwardedWrites {
     outcome: Outcome,
     detail: string,
   ): void {
-    this.#outbox.deliver(session.id, { type: 'failed', call, code, outcome, detail })
+    this.#output.deliver(session.id, { type: 'failed', call, code, outcome, detail })
   }
 
   #busyReason(session: HostedSession, request: WriteRequest, bytes: number): string | null {

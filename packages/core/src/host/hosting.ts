@@ -13,7 +13,7 @@ import type { ErrorCode, Outcome } from '../errors.ts'
 import type { CallId, Event } from '../step/events.ts'
 import { isReadOnlySession, type PeerId, type SessionId } from '../ids.ts'
 import type { Limits } from '../limits.ts'
-import type { Outbox } from '../step/outbox.ts'
+import type { StepOutput } from '../step/step-output.ts'
 import { WatchTable, type WatchLimit } from '../session/watch-table.ts'
 import { WireWatches, type WireWatchMode } from '../session/wire-watches.ts'
 import { zeroZxid, type Zxid } from '../zxid.ts'
@@ -66,23 +66,23 @@ export class Hosting {
   readonly deadlines = new LocalDeadlines()
   readonly watches = new WatchTable()
   readonly wireWatches = new WireWatches()
-  readonly outbox: Outbox
+  readonly output: StepOutput
   readonly #limits: Limits
   readonly #applied: () => Replica
 
   /** `applied` returns the current state. */
-  constructor(id: PeerId, limits: Limits, outbox: Outbox, applied: () => Replica) {
+  constructor(id: PeerId, limits: Limits, output: StepOutput, applied: () => Replica) {
     this.#applied = applied
     this.#limits = limits
-    this.outbox = outbox
-    this.sessions = new ForwardedWrites(limits, outbox, {
+    this.output = output
+    this.sessions = new ForwardedWrites(limits, output, {
       applied,
       changeWatches: (session, change) =>
         'adds' in change
           ? this.#addWireWatch(session, change.path, change.adds) === null
           : this.wireWatches.remove(session.id, change.path, change.removes),
     })
-    this.arriving = new ArrivingSessions(id, limits, outbox, this.sessions, this.deadlines)
+    this.arriving = new ArrivingSessions(id, limits, output, this.sessions, this.deadlines)
   }
 
   /** This peer's server id. */
@@ -141,7 +141,7 @@ export class Hosting {
         if (session === undefined) return
         const limit = this.#watchLimit(session)
         if (limit !== null) {
-          this.outbox.deliver(session.id, { type: 'watch-refused', watch: event.watch, limit })
+          this.output.deliver(session.id, { type: 'watch-refused', watch: event.watch, limit })
           return
         }
         session.watches.add(event.watch)
@@ -182,7 +182,7 @@ export class Hosting {
     this.watches.removeSession(id)
     this.wireWatches.removeSession(id)
     this.deadlines.close(id)
-    this.outbox.deliver(id, { type: 'ended', reason })
+    this.output.deliver(id, { type: 'ended', reason })
   }
 
   /** Returns true if a session may have one more watch after the `queued` events, which may add some. */
@@ -209,7 +209,7 @@ export class Hosting {
     this.deadlines.onApplied(applied)
     for (const callers of this.quorumReads.takeReady(applied)) {
       for (const [call, session] of callers) {
-        this.outbox.deliver(session.id, { type: 'synced', call, zxid: applied })
+        this.output.deliver(session.id, { type: 'synced', call, zxid: applied })
       }
     }
   }
@@ -247,16 +247,16 @@ export class Hosting {
         const found = removes
           ? this.wireWatches.remove(id, path, watches)
           : this.wireWatches.has(id, path, watches)
-        this.outbox.deliver(id, { type: 'wire-watches', call, found })
+        this.output.deliver(id, { type: 'wire-watches', call, found })
         return
       }
       case 'wire-watches-restored': {
         const { tree } = this.#applied()
         const missed = this.wireWatches.restore(id, event.restoration, (path) => tree.get(path))
         for (const { type, path } of missed) {
-          this.outbox.deliver(id, { type: 'wire-event', event: type, path, zxid: null })
+          this.output.deliver(id, { type: 'wire-event', event: type, path, zxid: null })
         }
-        this.outbox.deliver(id, { type: 'wire-watches', call: event.call, found: true })
+        this.output.deliver(id, { type: 'wire-watches', call: event.call, found: true })
         return
       }
       case 'wire-watches-dropped':
@@ -279,7 +279,7 @@ export class Hosting {
   /** Ends the watches of a client that missed changes. It must connect and set its watches again. */
   breakWireWatches(id: SessionId, detail: string): void {
     this.wireWatches.removeSession(id)
-    this.outbox.deliver(id, { type: 'wire-gap', detail })
+    this.output.deliver(id, { type: 'wire-gap', detail })
   }
 
   /** Returns the hosted session. If there is none, fails the call and returns `undefined`. */
@@ -290,7 +290,7 @@ export class Hosting {
     const [code, detail] = this.#applied().sessions.has(id)
       ? (['SESSION_MOVED', 'the session has moved to another peer'] as const)
       : (['SESSION_EXPIRED', 'the session has ended'] as const)
-    this.outbox.deliver(id, { type: 'failed', call, code, outcome: 'not-applied', detail })
+    this.output.deliver(id, { type: 'failed', call, code, outcome: 'not-applied', detail })
     return undefined
   }
 
@@ -343,7 +343,7 @@ export class Hosting {
   #resume(session: HostedSession, replica: Replica): void {
     if (!isReadOnlySession(session.id) && !this.#isStillHosted(session, replica)) return
     for (const watch of session.watches) {
-      this.outbox.deliver(session.id, { type: 'watch-gap', watch })
+      this.output.deliver(session.id, { type: 'watch-gap', watch })
     }
     this.#breakWireWatchesIfAny(session.id, 'a snapshot skipped some changes')
   }
@@ -368,6 +368,6 @@ export class Hosting {
   /** Fails a call that writes nothing, so it is certainly not applied. */
   #fail(session: HostedSession, call: CallId, code: ErrorCode, detail: string): void {
     const failed = { type: 'failed', call, code, outcome: 'not-applied', detail } as const
-    this.outbox.deliver(session.id, failed)
+    this.output.deliver(session.id, failed)
   }
 }

@@ -93,7 +93,7 @@ export class SessionNotifier implements ApplyObserver {
       // 'children-changed' is about the parent, so the parent's ACL decides.
       const subject = event === 'children-changed' ? this.#applied().tree.get(path) : znode
       if (subject === undefined || !this.#mayNotify(session, subject)) continue
-      this.#hosting.outbox.deliver(session, { type: 'wire-event', event, path, zxid })
+      this.#hosting.output.deliver(session, { type: 'wire-event', event, path, zxid })
     }
   }
 
@@ -123,14 +123,14 @@ export class SessionNotifier implements ApplyObserver {
     this.#eventCount += watches.length
     for (const { session, watch } of watches) {
       if (!this.#mayNotify(session, znode)) continue
-      this.#hosting.outbox.deliver(session, { type: 'watch-event', watch, event })
+      this.#hosting.output.deliver(session, { type: 'watch-event', watch, event })
     }
   }
 
   /** Sends one gap, for the rest of the page, to each watch that sees this change. */
   #skipWatches(path: string): void {
     for (const { session, watch } of this.#hosting.watches.matching(path, this.#skipped)) {
-      this.#hosting.outbox.deliver(session, { type: 'watch-gap', watch, reason: 'overflow' })
+      this.#hosting.output.deliver(session, { type: 'watch-gap', watch, reason: 'overflow' })
     }
   }
 

@@ -15,7 +15,7 @@ import {
 import { Fifo } from '../fifo.ts'
 import { isReadOnlySession, type SessionId } from '../ids.ts'
 import type { LockAnswer, LockRequest } from '../step/lock-messages.ts'
-import type { Outbox } from '../step/outbox.ts'
+import type { StepOutput } from '../step/step-output.ts'
 import type { Zxid } from '../zxid.ts'
 import { FlatList, opShapes } from './flat-lists.ts'
 import { look, maxAnswersLength, survey, type LockView } from './lock-rows.ts'
@@ -24,7 +24,7 @@ import { look, maxAnswersLength, survey, type LockView } from './lock-rows.ts'
 export type Upstream = ((request: LockRequest) => void) | null
 
 export interface HostParts {
-  readonly outbox: Outbox
+  readonly output: StepOutput
   /** Returns `undefined` unless this peer hosts the session. */
   readonly identitiesOf: (session: SessionId) => readonly Identity[] | undefined
   readonly view: () => LockView
@@ -98,7 +98,7 @@ export class LockHost {
   }
 
   #deliver(session: SessionId, { generation, answered, notices }: LockNotices): void {
-    this.#parts.outbox.deliver(session, { type: 'lock-notices', generation, answered, notices })
+    this.#parts.output.deliver(session, { type: 'lock-notices', generation, answered, notices })
   }
 
   #prune(): void {

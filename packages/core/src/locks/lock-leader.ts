@@ -63,7 +63,7 @@ export class LockLeader implements Guards {
     table.changes = []
     const write = (one: OwnWrite): void => {
       processor.write(one)
-      state.outbox.stepAgain()
+      state.output.stepAgain()
     }
     const [users, { tree }] = [this.#users, replica]
     this.#parts = parts
@@ -236,7 +236,7 @@ export class LockLeader implements Guards {
   }
 
   #retryGuarded(): void {
-    if (this.#processor.retryGuarded()) this.#parts.state.outbox.stepAgain()
+    if (this.#processor.retryGuarded()) this.#parts.state.output.stepAgain()
   }
 
   #sendRound(learners: Learners): void {

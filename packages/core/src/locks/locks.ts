@@ -43,7 +43,7 @@ export class Locks implements MirroredLocks {
     this.#parts = parts
     this.#copies = new TableCopies(state)
     const view = () => ({ table: this.#copies.table, tree: replica().tree })
-    this.#host = new LockHost({ outbox: state.outbox, identitiesOf, view })
+    this.#host = new LockHost({ output: state.output, identitiesOf, view })
   }
 
   /** This peer's copy. Do not change it. */

@@ -21,7 +21,7 @@ import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
 import type { LockTable } from '../locks/lock-table.ts'
 import { Locks } from '../locks/locks.ts'
 import { isSaveMessage, type SaveMessage } from '../step/messages.ts'
-import { Outbox } from '../step/outbox.ts'
+import { StepOutput } from '../step/step-output.ts'
 import { Random } from '../random.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
 import type { Replica } from '../state/replica.ts'
@@ -70,7 +70,7 @@ const agingMs = 300_000
 
 export class PeerCore {
   readonly reads: CurrentReads
-  readonly #outbox = new Outbox()
+  readonly #output = new StepOutput()
   readonly #router: RequestRouter
   readonly #state: ZabState
   readonly #zab: Zab
@@ -84,8 +84,8 @@ export class PeerCore {
   constructor(options: PeerCoreOptions, recovered: RecoveredState) {
     const { id, codec, limits, formation, archive } = options
     const random = new Random(options.seed)
-    this.#router = new RequestRouter({ id, codec, limits }, recovered.replica, this.#outbox)
-    this.#state = new ZabState(options, recovered, this.#router, this.#outbox)
+    this.#router = new RequestRouter({ id, codec, limits }, recovered.replica, this.#output)
+    this.#state = new ZabState(options, recovered, this.#router, this.#output)
     this.#zab = new Zab(this.#state, random.identifier())
     this.#router.agreement = this.#zab
     this.#checkpoints = new Checkpoints(this.#state, recovered.replica)
@@ -221,12 +221,12 @@ export class PeerCore {
     this.#archiver?.endStep()
     this.#locks.endStep(this.#zab.servedLearners, this.#router.wallMs)
     // A pause can end with a page that this step has applied. The requests that it has kept back need another step.
-    if (wasPaused && !this.#router.isPaused()) this.#outbox.stepAgain()
+    if (wasPaused && !this.#router.isPaused()) this.#output.stepAgain()
     this.#checkpoints.endStep(this.replica, this.#zab.receivesSnapshot)
     this.#router.endStep()
     this.#maybeAge()
     this.#report()
-    return this.#outbox.take()
+    return this.#output.take()
   }
 
   inspect(): CoreView {
@@ -264,7 +264,7 @@ export class PeerCore {
   failAll(code: ErrorCode, detail: string): readonly Effect[] {
     this.#router.failAll(code, detail)
     const clientEffects = new Set<Effect['type']>(['deliver', 'fail-session'])
-    return this.#outbox.take().filter(({ type }) => clientEffects.has(type))
+    return this.#output.take().filter(({ type }) => clientEffects.has(type))
   }
 
   #on(event: Event): void {
@@ -403,7 +403,7 @@ export class PeerCore {
     const status = this.#currentStatus
     if (this.#status !== null && sameStatus(this.#status, status)) return
     this.#status = status
-    this.#outbox.add({ type: 'report', status })
+    this.#output.add({ type: 'report', status })
   }
 }
 

@@ -17,7 +17,7 @@ import { isReadOnlySession, type PeerId, type SessionId } from '../ids.ts'
 import type { Limits } from '../limits.ts'
 import type { Locks } from '../locks/locks.ts'
 import type { WireWatches } from '../session/wire-watches.ts'
-import type { Outbox } from '../step/outbox.ts'
+import type { StepOutput } from '../step/step-output.ts'
 import { LostSessions } from '../state/lost-sessions.ts'
 import { RecentChanges } from '../session/recent-changes.ts'
 import type { SessionHeartbeats } from '../step/messages.ts'
@@ -51,7 +51,7 @@ const maxPreviews = 8
 
 export class RequestRouter implements StateMachine {
   readonly #options: RouterOptions
-  readonly #outbox: Outbox
+  readonly #output: StepOutput
   /** The decoded txns of pages that `preview` has shown, until they are applied. */
   readonly #previews = new Map<Page, readonly Txn[]>()
   readonly #hosting: Hosting
@@ -80,12 +80,12 @@ export class RequestRouter implements StateMachine {
   #nowMs = 0
   #wallMs = 0
 
-  constructor(options: RouterOptions, replica: Replica, outbox: Outbox) {
+  constructor(options: RouterOptions, replica: Replica, output: StepOutput) {
     this.#options = options
-    this.#outbox = outbox
+    this.#output = output
     this.#replica = replica
     const applied = (): Replica => this.#replica
-    this.#hosting = new Hosting(options.id, options.limits, outbox, applied)
+    this.#hosting = new Hosting(options.id, options.limits, output, applied)
     this.recent = new RecentChanges(options.limits, replica.end.last)
     this.#observer = new SessionNotifier(
       this.#hosting,
@@ -178,7 +178,7 @@ export class RequestRouter implements StateMachine {
     const sync = quorumReads.openReadIndex()
     if (sync === null) return
     if (upstream instanceof RequestProcessor) upstream.receiveReadIndex(this.#hosting.id, sync)
-    else this.#outbox.send(upstream.leader, { type: 'sync-request', epoch: upstream.epoch, sync })
+    else this.#output.send(upstream.leader, { type: 'sync-request', epoch: upstream.epoch, sync })
   }
 
   /** Frees what only a flood needed. Call it every `periodMs`. */
@@ -275,7 +275,7 @@ export class RequestRouter implements StateMachine {
     const processor = this.#processor
     processor?.pause(this.isPaused())
     const draft = processor?.draft(previous) ?? null
-    if (draft === null && processor?.hasDeferredRequests === true) this.#outbox.stepAgain()
+    if (draft === null && processor?.hasDeferredRequests === true) this.#output.stepAgain()
     return draft
   }
 
@@ -383,7 +383,7 @@ export class RequestRouter implements StateMachine {
     // Not the last applied zxid: that can be lower, for example while a checkpoint waits for the disk.
     const upTo = processor.readIndex
     if (to === this.#hosting.id) this.onSyncReply(sync, upTo)
-    else this.#outbox.send(to, { type: 'sync-reply', epoch: processor.epoch, sync, upTo })
+    else this.#output.send(to, { type: 'sync-reply', epoch: processor.epoch, sync, upTo })
   }
 
   get #processor(): RequestProcessor | null {
@@ -412,7 +412,7 @@ export class RequestRouter implements StateMachine {
       bytes += requestBytes((requests[index] as ForwardedRequest).request)
       if (bytes < this.#options.limits.maxPageBytes && index + 1 < requests.length) continue
       const part = requests.slice(from, index + 1)
-      this.#outbox.send(upstream.leader, { type: 'requests', requests: part })
+      this.#output.send(upstream.leader, { type: 'requests', requests: part })
       from = index + 1
       bytes = 0
     }
@@ -423,7 +423,7 @@ export class RequestRouter implements StateMachine {
     if (upstream === null || requests.length === 0) return
     if (upstream instanceof RequestProcessor)
       upstream.receiveSessionRequests(this.#hosting.id, requests)
-    else this.#outbox.send(upstream.leader, { type: 'session-requests', requests })
+    else this.#output.send(upstream.leader, { type: 'session-requests', requests })
   }
 
   #sendSessionMoves(requests: readonly SessionMove[]): void {
@@ -431,6 +431,6 @@ export class RequestRouter implements StateMachine {
     if (upstream === null || requests.length === 0) return
     if (upstream instanceof RequestProcessor)
       upstream.receiveSessionMoves(this.#hosting.id, requests)
-    else this.#outbox.send(upstream.leader, { type: 'session-moves', requests })
+    else this.#output.send(upstream.leader, { type: 'session-moves', requests })
   }
 }

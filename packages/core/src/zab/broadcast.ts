@@ -142,7 +142,7 @@ export class Broadcast {
     if (this.#pendingCommit === 'due' || this.unsaved !== null) this.announce()
     if (this.#pendingCommit === 'no') return
     this.#pendingCommit = 'due'
-    this.#state.outbox.stepAgain()
+    this.#state.output.stepAgain()
   }
 
   /** Sends the last commit to every synced learner, unless they know it already. */

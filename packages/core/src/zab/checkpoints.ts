@@ -68,7 +68,7 @@ export class Checkpoints {
     const state = this.#state
     this.#maybeBegin(replica, receivesSnapshot)
     const isThrottled = this.#writing !== null && replica.dirtyBytes > this.maxBacklogBytes
-    if (state.isThrottled && !isThrottled) state.outbox.stepAgain()
+    if (state.isThrottled && !isThrottled) state.output.stepAgain()
     state.isThrottled = isThrottled
   }
 
@@ -85,7 +85,7 @@ export class Checkpoints {
     this.#begunMs = state.nowMs
     this.#begunBytes = state.history.totalBytes
     state.applyOnlyDurable = false
-    state.outbox.add({ type: 'write-checkpoint', checkpoint })
+    state.output.add({ type: 'write-checkpoint', checkpoint })
   }
 
   /** Completes the checkpoint, and purges the log. A synchronizing learner still needs the pages after `pinned`. */
@@ -133,11 +133,11 @@ export class Checkpoints {
   }
 
   #purge(pinned: Zxid | null): void {
-    const { history, retention, outbox } = this.#state
+    const { history, retention, output } = this.#state
     const limit = Math.min(this.#written.last, pinned ?? Infinity) as Zxid
     const { last } = history.purgeable(limit, retention.maxRetainedBytes)
     if (last <= history.start.last) return
     history.purge(last)
-    outbox.add({ type: 'purge-log', upTo: last })
+    output.add({ type: 'purge-log', upTo: last })
   }
 }

@@ -60,7 +60,7 @@ export class HandOver {
       // With a successor, GOODBYE must be the last message on the link: if a vote overtook it, the learner would become
       // a candidate itself. Without a successor, both messages start the same election.
       if (canSucceed)
-        this.#state.outbox.dismiss(peer, { type: 'goodbye', successor: successor.peer })
+        this.#state.output.dismiss(peer, { type: 'goodbye', successor: successor.peer })
       else this.#state.send(peer, { type: 'goodbye' })
     }
     this.#hasSentGoodbye = true

@@ -83,7 +83,7 @@ export class IncomingHistory {
     if (incoming?.next !== number) return 'Z14: a snapshot chunk out of place'
     incoming.next = last ? Infinity : number + 1
     const { id: transfer } = incoming
-    this.#state.outbox.add({ type: 'write-snapshot', transfer, number, bytes, last })
+    this.#state.output.add({ type: 'write-snapshot', transfer, number, bytes, last })
     return null
   }
 
@@ -110,7 +110,7 @@ export class IncomingHistory {
   /** Releases an unfinished transfer. A switch to the new snapshot that has already begun continues. */
   close(): void {
     if (this.#transfer === null || this.#switching) return
-    this.#state.outbox.add({ type: 'close-snapshot', transfer: this.#transfer.id })
+    this.#state.output.add({ type: 'close-snapshot', transfer: this.#transfer.id })
     this.#transfer = null
   }
 

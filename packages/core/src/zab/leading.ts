@@ -420,7 +420,7 @@ export class Leading {
     if (!state.quorum.includes([state.id, ...countedIn(this.#learners.values(), 'acked')])) return
     if (state.options.archive?.replacesData === true && this.unsaved === null) {
       this.#broadcast.unsaved = new UnsavedPages(state, this.#learners)
-      state.outbox.stepAgain()
+      state.output.stepAgain()
     }
     if (!state.notedLeases.isEmpty || this.unsaved?.isEmpty === false) return
     const refusal = state.commit(state.history.end.last, '')

@@ -90,7 +90,7 @@ export class LearnerSync {
     if (plan.type === 'snap') {
       const id = this.#state.nextTransfer()
       this.#transfer = { id, at: null, sent: -1, acked: -1, reading: false, done: false }
-      this.#state.outbox.add({ type: 'open-snapshot', transfer: id })
+      this.#state.output.add({ type: 'open-snapshot', transfer: id })
       return
     }
     this.#send(plan)
@@ -147,7 +147,7 @@ export class LearnerSync {
     outgoing.sent = number
     outgoing.done = last
     this.#send({ type: 'snap-chunk', number, bytes, last })
-    if (last) this.#state.outbox.add({ type: 'close-snapshot', transfer })
+    if (last) this.#state.output.add({ type: 'close-snapshot', transfer })
     else this.#readChunk(outgoing)
   }
 
@@ -166,7 +166,7 @@ export class LearnerSync {
   close(): void {
     const transfer = this.#transfer
     if (transfer === null || transfer.done) return
-    this.#state.outbox.add({ type: 'close-snapshot', transfer: transfer.id })
+    this.#state.output.add({ type: 'close-snapshot', transfer: transfer.id })
   }
 
   /**
@@ -195,7 +195,7 @@ export class LearnerSync {
 
   #readLog(): void {
     this.#reader = this.#state.nextTransfer()
-    this.#state.outbox.add({
+    this.#state.output.add({
       type: 'read-log',
       reader: this.#reader,
       after: this.#sentUpTo,
@@ -225,7 +225,7 @@ export class LearnerSync {
     if (outgoing.reading || outgoing.done) return
     if (outgoing.sent - outgoing.acked >= this.#state.options.limits.maxSnapshotChunks) return
     outgoing.reading = true
-    this.#state.outbox.add({ type: 'read-snapshot', transfer: outgoing.id })
+    this.#state.output.add({ type: 'read-snapshot', transfer: outgoing.id })
   }
 
   #send(message: Message): void {

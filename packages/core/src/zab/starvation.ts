@@ -85,11 +85,11 @@ export class Starvation {
   }
 
   #maybeWarn({ peer, lateMs }: Pick<Learner, 'peer' | 'lateMs'>, bestMs: number): void {
-    const { id, nowMs, members, outbox, starvation: own } = this.#state
+    const { id, nowMs, members, output, starvation: own } = this.#state
     if (!own.warnings.admits(nowMs)) return
     const address = members.find((one) => one.id === peer)?.address
     const name = `${peer === id ? 'this replica, ' : ''}peer ${String(peer)}${address ? ` at ${formatAddress(address)}` : ''}`
     const message = `a replica is short of CPU: ${name}. Its thread runs ${String(lateMs)} ms late, and that of the fastest replica ${String(bestMs)} ms. The others wait for it only if they need its vote. Raise its limit of CPU, or move it to a machine with less load`
-    outbox.add({ type: 'warn', code: 'CONCLAVE_SHORT_OF_CPU', message })
+    output.add({ type: 'warn', code: 'CONCLAVE_SHORT_OF_CPU', message })
   }
 }

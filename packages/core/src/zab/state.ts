@@ -24,7 +24,7 @@ import type { ErrorCode } from '../errors.ts'
 import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import { diskHangMsOf, maxIndirectHeartbeatMs } from '../limits.ts'
 import type { LogRecord } from '../step/log-record.ts'
-import type { Outbox } from '../step/outbox.ts'
+import type { StepOutput } from '../step/step-output.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
 import type { Replica } from '../state/replica.ts'
 import { epochOf, formatZxid, type Zxid } from '../zxid.ts'
@@ -65,7 +65,7 @@ interface Installing {
 
 export class ZabState {
   readonly options: PeerCoreOptions
-  readonly outbox: Outbox
+  readonly output: StepOutput
   readonly machine: StateMachine
   readonly history: History
   readonly silence: SilenceDeadline
@@ -128,13 +128,13 @@ export class ZabState {
     options: PeerCoreOptions,
     recovered: RecoveredState,
     machine: StateMachine,
-    outbox: Outbox,
+    output: StepOutput,
   ) {
     this.options = options
     this.retention = options.limits
     this.id = options.id
     this.silence = new SilenceDeadline(options.timing.silentPeerMs, options.maxSilentPeerMs)
-    this.outbox = outbox
+    this.output = output
     this.machine = machine
     const { logStart, pageEnds, history, pageBytes } = recovered
     this.history = new History(logStart, pageEnds, history, pageBytes)
@@ -195,7 +195,7 @@ export class ZabState {
     this.heldLease.tick(nowMs, wallMs)
     this.notedLeases.tick(nowMs)
     this.#appliedBytes = 0
-    if (!this.#checksSilence) this.outbox.stepAgain()
+    if (!this.#checksSilence) this.output.stepAgain()
   }
 
   /** The ensemble that this peer belongs to; 0 before it is founded or joined. */
@@ -279,7 +279,7 @@ export class ZabState {
 
   /** Appends records in order, and returns their `seq`. They take effect in memory at once, before they are durable. */
   append(...records: readonly LogRecord[]): number {
-    const seq = this.outbox.append(...records)
+    const seq = this.output.append(...records)
     if (this.allSynced) this.#diskSilentSinceMs = this.nowMs
     if (this.#openAppends.at(-1)?.seq !== seq) {
       this.#openAppends.push({ seq, sinceMs: this.nowMs })
@@ -399,14 +399,14 @@ export class ZabState {
   linkUp(peer: PeerId, directoryId?: DirectoryId): void {
     this.#links.add(peer)
     this.#directories.set(peer, directoryId)
-    this.outbox.welcome(peer)
+    this.output.welcome(peer)
   }
 
   /** Removes a link that is gone, or that this peer will no longer use. */
   linkDown(peer: PeerId): void {
     this.#links.delete(peer)
     this.indirectLinks.delete(peer)
-    this.outbox.dropSends(peer)
+    this.output.dropSends(peer)
   }
 
   /** Returns true if a configuration in force binds the peer's server id to a different data directory (F1). */
@@ -424,7 +424,7 @@ export class ZabState {
   }
 
   send(to: PeerId, message: Message): void {
-    if (this.#links.has(to)) this.outbox.send(to, message)
+    if (this.#links.has(to)) this.output.send(to, message)
   }
 
   /**
@@ -434,7 +434,7 @@ export class ZabState {
   disconnect(peer: PeerId, reason: string): void {
     if (!this.#links.has(peer)) return
     this.linkDown(peer)
-    this.outbox.add({ type: 'disconnect', peer, reason })
+    this.output.add({ type: 'disconnect', peer, reason })
   }
 
   /** Returns a number that no snapshot transfer or log reader of this peer has had. */
@@ -445,7 +445,7 @@ export class ZabState {
 
   /** Stops the peer permanently. */
   fail(code: ErrorCode, detail: string): void {
-    this.outbox.add({ type: 'fail', code, detail })
+    this.output.add({ type: 'fail', code, detail })
   }
 
   /**
@@ -486,7 +486,7 @@ export class ZabState {
     const installing = this.#installing
     if (installing === null || seq < installing.seq) return
     this.#installing = null
-    this.outbox.add({ type: 'close-snapshot', transfer: installing.transfer })
+    this.output.add({ type: 'close-snapshot', transfer: installing.transfer })
     this.machine.replaceReplica(installing.replica)
     this.lastCommitted = installing.replica.end.last
   }
@@ -515,7 +515,7 @@ export class ZabState {
     if (this.machine.end.last < limit) {
       const isDeferred = this.#appliedBytes >= maxAppliedBytes
       assert(isDeferred, 'Z17: every page not yet applied is in memory')
-      this.outbox.stepAgain()
+      this.output.stepAgain()
     }
     this.#compareDigest()
     // Pages that are not durable yet exist only in memory: keep them.

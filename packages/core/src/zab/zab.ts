@@ -293,7 +293,7 @@ export class Zab implements Agreement {
     if (this.#closing && !this.#finished && this.#phase instanceof Election) {
       if (!this.#state.allSynced) return
       this.#finished = true
-      this.#state.outbox.add({ type: 'finish-close' })
+      this.#state.output.add({ type: 'finish-close' })
     }
   }
 

@@ -7,7 +7,7 @@ const chainTo = (last: number) => ({ id: 'chain', end: { last, crc: 0 } }) as Ch
 /** Returns the end of the chain in the head that is written after a reading with a tail from 1 to 2. */
 function endWrittenAfter(claimant: number, isTailFinal: boolean): number | undefined {
   const written: Head[] = []
-  const state = { nowMs: 0, outbox: { add: ({ head }: { head: Head }) => written.push(head) } }
+  const state = { nowMs: 0, output: { add: ({ head }: { head: Head }) => written.push(head) } }
   const access = new HeadAccess(state as never, {} as never)
   const head = { counter: 1, claimant, chain: chainTo(2), uploader: 7 } as Head
   access.reading = { head, version: '1', withoutTail: { chain: chainTo(1), uploader: 7 } }

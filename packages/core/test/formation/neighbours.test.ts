@@ -4,7 +4,7 @@ import { Neighbours } from '../../src/formation/discovery/neighbours.ts'
 import { silentAnnouncement } from '../../src/formation/recovery/manual.ts'
 import { DiscoveredPeers } from '../../src/formation/discovery/discovered-peers.ts'
 import type { ProbeResult } from '../../src/step/announcement.ts'
-import { Outbox } from '../../src/step/outbox.ts'
+import { StepOutput } from '../../src/step/step-output.ts'
 
 const address = { host: 'a', port: 1 }
 const member = { id: 2, role: 'observer', address, directoryId: 'theirs' } as const
@@ -13,8 +13,8 @@ const refused = { failure: 'nothing listens', isRefused: false, isVacant: true }
 
 /** Returns what a leader knows of the member, which it has heard since 1,000 ms, after a probe at `askedMs`. */
 function reachAfter(result: ProbeResult, askedMs: number): string {
-  const outbox = new Outbox()
-  const discovered = new DiscoveredPeers(outbox, 'ours')
+  const output = new StepOutput()
+  const discovered = new DiscoveredPeers(output, 'ours')
   discovered.probe(address, askedMs, 0)
   discovered.onProbed(address, result)
   discovered.hear(announcement, undefined, 1_000)
@@ -23,7 +23,7 @@ function reachAfter(result: ProbeResult, askedMs: number): string {
     configuration: null,
     configurations: new Configurations([], null),
   }
-  const state = { id: 1, ensembleId: 7, nowMs: 1_000, outbox, isLinked: () => false, ...members }
+  const state = { id: 1, ensembleId: 7, nowMs: 1_000, output, isLinked: () => false, ...members }
   return new Neighbours(state, discovered).reachOf(member)
 }
 

@@ -1,13 +1,13 @@
 /** Unanswered writes of hosted sessions, without a leader. */
 import { describe, expect, test } from 'vitest'
 import { defaultLimits, type SessionId, type Zxid } from '../../src/internal.ts'
-import { Outbox } from '../../src/step/outbox.ts'
+import { StepOutput } from '../../src/step/step-output.ts'
 import { ForwardedWrites } from '../../src/host/forwarded-writes.ts'
 import { create } from '../leader/requests.ts'
 
 describe('forwarded writes', () => {
   test('cancelled writes leave memory while there is no leader', () => {
-    const hosted = new ForwardedWrites(defaultLimits, new Outbox())
+    const hosted = new ForwardedWrites(defaultLimits, new StepOutput())
     const session = hosted.open(1 as SessionId, 10_000, 1 as Zxid)
     hosted.receive(session, 0, create('/kept'))
 
@@ -23,7 +23,7 @@ describe('forwarded writes', () => {
   })
 
   test('C5: an answer out of order is an error', () => {
-    const hosted = new ForwardedWrites(defaultLimits, new Outbox())
+    const hosted = new ForwardedWrites(defaultLimits, new StepOutput())
     const session = hosted.open(1 as SessionId, 10_000, 1 as Zxid)
     hosted.receive(session, 1, create('/a'))
     hosted.receive(session, 2, create('/b'))
@@ -33,7 +33,7 @@ describe('forwarded writes', () => {
   })
 
   test('end drops the waiting writes of its session only', () => {
-    const hosted = new ForwardedWrites(defaultLimits, new Outbox())
+    const hosted = new ForwardedWrites(defaultLimits, new StepOutput())
     const session = hosted.open(1 as SessionId, 10_000, 1 as Zxid)
     const other = hosted.open(2 as SessionId, 10_000, 2 as Zxid)
     for (let call = 0; call < 10; call += 1) {
@@ -49,8 +49,8 @@ describe('forwarded writes', () => {
   })
 
   test('end fails the open calls of its session in order', () => {
-    const outbox = new Outbox()
-    const hosted = new ForwardedWrites({ ...defaultLimits, maxForwardedBytes: 200 }, outbox)
+    const output = new StepOutput()
+    const hosted = new ForwardedWrites({ ...defaultLimits, maxForwardedBytes: 200 }, output)
     const session = hosted.open(1 as SessionId, 10_000, 1 as Zxid)
     const other = hosted.open(2 as SessionId, 10_000, 2 as Zxid)
     for (let call = 0; call < 20; call += 1) {
@@ -58,12 +58,12 @@ describe('forwarded writes', () => {
     }
     const forwarded = hosted.forward().length
     for (const call of [8, 18, 12]) hosted.abandon(call)
-    outbox.take()
+    output.take()
 
     hosted.end(session, 'SESSION_EXPIRED', 'unknown', 'gone')
 
     expect(forwarded).toBeLessThan(8)
-    const [failed] = outbox.take()
+    const [failed] = output.take()
     const calls =
       failed?.type === 'deliver' ? failed.items.map((item) => 'call' in item && item.call) : []
     expect(calls).toEqual([0, 2, 4, 6, 10, 14, 16])

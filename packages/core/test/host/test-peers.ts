@@ -22,7 +22,7 @@ import {
   zeroZxid,
   type Zxid,
 } from '../../src/internal.ts'
-import { Outbox } from '../../src/step/outbox.ts'
+import { StepOutput } from '../../src/step/step-output.ts'
 import { RequestRouter } from '../../src/peer/request-router.ts'
 import type { Agreement } from '../../src/zab/agreement.ts'
 import { KeptPages } from '../state/kept-pages.ts'
@@ -45,7 +45,7 @@ class TestAgreement implements Agreement {
 export class TestPeer {
   readonly id: PeerId
   readonly server: RequestRouter
-  readonly outbox = new Outbox()
+  readonly output = new StepOutput()
   readonly agreement = new TestAgreement()
   /** All deliveries to each session, in order. */
   readonly told = new Map<SessionId, Delivery[]>()
@@ -56,7 +56,7 @@ export class TestPeer {
 
   constructor(id: PeerId, limits: Limits, pages: KeptPages) {
     this.id = id
-    this.server = new RequestRouter({ id, codec: pages, limits }, Replica.empty(), this.outbox)
+    this.server = new RequestRouter({ id, codec: pages, limits }, Replica.empty(), this.output)
     this.server.agreement = this.agreement
   }
 
@@ -89,7 +89,7 @@ export class TestPeer {
   /** Takes the effects of a step, and returns the messages to send. */
   take(): { readonly to: PeerId; readonly message: Message }[] {
     const sent: { to: PeerId; message: Message }[] = []
-    for (const effect of this.outbox.take()) {
+    for (const effect of this.output.take()) {
       if (effect.type === 'send') {
         for (const message of effect.messages) sent.push({ to: effect.to, message })
       } else if (effect.type === 'deliver') {

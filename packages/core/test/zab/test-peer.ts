@@ -6,7 +6,7 @@ import { defaultTiming, type Limits } from '../../src/limits.ts'
 import type { Effect, CoreStatus } from '../../src/step/effects.ts'
 import type { Member } from '../../src/ensemble/configuration.ts'
 import type { PeerId } from '../../src/ids.ts'
-import { Outbox } from '../../src/step/outbox.ts'
+import { StepOutput } from '../../src/step/step-output.ts'
 import type { Message } from '../../src/step/messages.ts'
 import type { Page } from '../../src/state/page.ts'
 import { Checkpoints } from '../../src/zab/checkpoints.ts'
@@ -66,7 +66,7 @@ export class TestPeer {
   machine = new WordMachine()
   state!: ZabState
   zab!: Zab
-  #outbox = new Outbox()
+  #output = new StepOutput()
   checkpoints!: Checkpoints
   readonly #listener: PeerListener
   readonly #setup: PeerSetup
@@ -102,12 +102,12 @@ export class TestPeer {
       onReplaced: (received) => listener.onReplaced(this, received),
       onLead: (epoch) => listener.onLead(this, epoch),
     })
-    this.#outbox = new Outbox()
+    this.#output = new StepOutput()
     const { members, limits } = this.#setup
     const seed = this.id
     const timing = defaultTiming
     const options = { id: this.id, members, seed, codec: wordCodec, limits, timing }
-    this.state = new ZabState(options, recovered, this.machine, this.#outbox)
+    this.state = new ZabState(options, recovered, this.machine, this.#output)
     this.state.notedLeases.tick(nowMs)
     if (!this.forgetsLeases) this.state.notedLeases.replace([])
     this.incarnation += 1
@@ -129,7 +129,7 @@ export class TestPeer {
     this.checkpoints.endStep(this.machine.replica.asReplica(), this.zab.receivesSnapshot)
     // One of its effects may stop the peer.
     const life = this.incarnation
-    for (const effect of this.#outbox.take()) if (this.#lives(life)) this.#perform(effect)
+    for (const effect of this.#output.take()) if (this.#lives(life)) this.#perform(effect)
     if (this.#lives(life)) this.#listener.onStepped(this)
   }
 

@@ -10,7 +10,7 @@ import type { RelayBudget, Spender } from './budget.ts'
 import { adopt, release, retain } from './buffers.ts'
 import { encodeControl, RelayDecoder, type ControlFrame, type RelayFrame } from './frames.ts'
 import { pingMs, relaySilentPings, windowBytes } from './limits.ts'
-import { Outbox, type Piece } from './outbox.ts'
+import { SendQueue, type Piece } from './send-queue.ts'
 import type { Stream } from '../stream.ts'
 
 export interface WireOwner {
@@ -37,7 +37,7 @@ export class Wire implements Spender {
   readonly #options: WireOptions
   readonly #owner: WireOwner
   readonly #decoder = new RelayDecoder((frameBytes) => this.#mayStore(frameBytes))
-  readonly #outbox: Outbox
+  readonly #sendQueue: SendQueue
   /** The frames of this turn. */
   #unwritten: Piece[] = []
   /** What has arrived of a frame that waits for room, and behind it. The stream is paused meanwhile. */
@@ -54,18 +54,18 @@ export class Wire implements Spender {
     this.#stream = stream
     this.#options = options
     this.#owner = owner
-    this.#outbox = new Outbox(stream, options.budget)
+    this.#sendQueue = new SendQueue(stream, options.budget)
     options.budget?.add(this)
     this.#cancelPing = options.clock.after(pingMs, this.#ping)
     stream.start({ onData: (chunk) => this.#onData(chunk), onClosed: () => this.#break(false) })
   }
 
   get queuedBytes(): number {
-    return this.#outbox.queuedBytes
+    return this.#sendQueue.queuedBytes
   }
 
   get oldestTicket(): number {
-    return this.#outbox.oldestTicket
+    return this.#sendQueue.oldestTicket
   }
 
   /** Sends a frame that is never skipped. */
@@ -82,7 +82,7 @@ export class Wire implements Spender {
   write(frames: readonly Uint8Array[], onWritten: () => void): void {
     this.#flush()
     const last = frames.length - 1
-    this.#outbox.add(
+    this.#sendQueue.add(
       frames.map((bytes, at) => ({
         bytes,
         isSkippable: false,
@@ -92,7 +92,7 @@ export class Wire implements Spender {
   }
 
   skip(): void {
-    if (this.#outbox.skip()) this.#owner.onOverflow?.()
+    if (this.#sendQueue.skip()) this.#owner.onOverflow?.()
   }
 
   evict(): void {
@@ -112,7 +112,7 @@ export class Wire implements Spender {
     this.#isClosed = true
     this.#unwritten = []
     this.#unread = []
-    this.#outbox.close()
+    this.#sendQueue.close()
     this.#options.budget?.remove(this)
     this.#cancelPing()
     this.#stream.destroy()
@@ -132,7 +132,7 @@ export class Wire implements Spender {
   readonly #onTurn = (): void => {
     this.#isTurnDue = false
     this.#flush()
-    if (this.#outbox.isOverfull) this.skip()
+    if (this.#sendQueue.isOverfull) this.skip()
     this.#options.budget?.enforce()
   }
 
@@ -140,7 +140,7 @@ export class Wire implements Spender {
     const pieces = this.#unwritten
     if (pieces.length === 0) return
     this.#unwritten = []
-    this.#outbox.add(pieces.length === 1 && this.queuedBytes === 0 ? pieces : compact(pieces))
+    this.#sendQueue.add(pieces.length === 1 && this.queuedBytes === 0 ? pieces : compact(pieces))
   }
 
   readonly #ping = (): void => {

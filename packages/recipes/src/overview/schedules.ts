@@ -73,11 +73,11 @@ export class FoundSchedules {
   /** Memoizes the next times of cron expressions. Each takes up to a millisecond, and many schedules share one. */
   readonly #nextTimes = new Map<string, number | undefined>()
 
-  readonly #onPlan: ((plan: StoredPlan) => void) | undefined
+  readonly #onSchedule: ((schedule: StoredPlan) => void) | undefined
 
-  /** `onPlan` gets each schedule that can be read, without its data. */
-  constructor(onPlan?: (plan: StoredPlan) => void) {
-    this.#onPlan = onPlan
+  /** `onSchedule` gets each schedule that can be read, without its data. */
+  constructor(onSchedule?: (schedule: StoredPlan) => void) {
+    this.#onSchedule = onSchedule
   }
 
   /** Returns false if the znode is neither a schedule nor its record. */
@@ -119,9 +119,9 @@ export class FoundSchedules {
     this.#count(tally, storedScheduleOf(schedule, reading, record, this.#timesOf(reading)))
   }
 
-  #count(tally: Tally, plan: StoredPlan): void {
-    count(tally, plan)
-    this.#onPlan?.(plan)
+  #count(tally: Tally, schedule: StoredPlan): void {
+    count(tally, schedule)
+    this.#onSchedule?.(schedule)
   }
 
   #timesOf(reading: ScheduleReading): ScheduledTimes {
@@ -148,7 +148,7 @@ export class FoundSchedules {
 }
 
 /** Reads all schedules at `path`, and returns their keys by their next time. Those without one come last. */
-export async function planKeysByNextTime(
+export async function scheduleKeysByNextTime(
   source: ZnodeSource,
   path: string,
   call: Call,

@@ -82,8 +82,8 @@ export const agreementMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${zab}/state.ts`,
-        from: 'const seq = this.outbox.append(...records)',
-        to: "const seq = this.outbox.append(...records.filter((one) => one.type !== 'accepted-epoch'))",
+        from: 'const seq = this.output.append(...records)',
+        to: "const seq = this.output.append(...records.filter((one) => one.type !== 'accepted-epoch'))",
       },
     ],
     found: swarm(),
@@ -240,8 +240,8 @@ export const agreementMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${zab}/state.ts`,
-        from: 'const seq = this.outbox.append(...records)',
-        to: "const seq = this.outbox.append(...records.filter((one) => one.type !== 'truncate'))",
+        from: 'const seq = this.output.append(...records)',
+        to: "const seq = this.output.append(...records.filter((one) => one.type !== 'truncate'))",
       },
     ],
     found: swarm(),

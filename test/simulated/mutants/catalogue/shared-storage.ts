@@ -314,7 +314,7 @@ export const sharedStorageMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/formation/archive/ownership/cautions.ts',
-        from: 'state.outbox.add(takenPrefixWarning(options.label))',
+        from: 'state.output.add(takenPrefixWarning(options.label))',
         to: '',
       },
     ],

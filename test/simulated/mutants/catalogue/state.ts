@@ -114,7 +114,7 @@ export const stateMutants: readonly Mutant[] = [
     expects: ['C5', 'C6', 'W5'],
     edits: [
       {
-        file: 'packages/core/src/step/outbox.ts',
+        file: 'packages/core/src/step/step-output.ts',
         from: 'else items.push(item)\n  }\n\n  /** Adds an effect',
         to: 'else items.unshift(item)\n  }\n\n  /** Adds an effect',
       },
@@ -167,7 +167,7 @@ export const stateMutants: readonly Mutant[] = [
       {
         file: `${core}/host/notify-sessions.ts`,
         from: 'if (txn.requestId !== 0) this.#answer(txn, zxid, result)',
-        to: "if (txn.requestId !== 0) this.#answer(txn, zxid, result)\n    for (const [session, watch, event] of this.late ?? []) this.#hosting.outbox.deliver(session, { type: 'watch-event', watch, event })\n    this.late = []",
+        to: "if (txn.requestId !== 0) this.#answer(txn, zxid, result)\n    for (const [session, watch, event] of this.late ?? []) this.#hosting.output.deliver(session, { type: 'watch-event', watch, event })\n    this.late = []",
       },
     ],
     found: swarm(),
@@ -204,8 +204,8 @@ export const stateMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/host/hosting.ts`,
-        from: "this.outbox.deliver(session.id, { type: 'watch-gap', watch })",
-        to: "this.outbox.deliver(session.id, { type: 'watch-event', watch, event: { type: 'changed', path: '/', zxid: replica.end.last, data: null, stat: null } })",
+        from: "this.output.deliver(session.id, { type: 'watch-gap', watch })",
+        to: "this.output.deliver(session.id, { type: 'watch-event', watch, event: { type: 'changed', path: '/', zxid: replica.end.last, data: null, stat: null } })",
       },
     ],
     found: swarm(),

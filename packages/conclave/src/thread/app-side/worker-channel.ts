@@ -19,7 +19,7 @@ import type {
   UrgentAnswer,
   UrgentRequest,
 } from '../messages/messages.ts'
-import { Outbox } from '../messages/outbox.ts'
+import { MessageBatcher } from '../messages/message-batcher.ts'
 import { unpackError } from '../messages/packed-errors.ts'
 import { unpackMail } from '../messages/packed-mail.ts'
 import { freeBatches, packRequests } from '../messages/packed-requests.ts'
@@ -81,7 +81,7 @@ export class WorkerChannel {
   readonly ended: AbortSignal = this.#ending.signal
   readonly #thread: ThreadParts
   readonly #clock: Clock
-  readonly #outbox: Outbox<ToPeer>
+  readonly #batcher: MessageBatcher<ToPeer>
   readonly #pending = new TransientMap<number, OpenRequest>()
   /** The receivers that wait for a part, by the number of their series. */
   readonly #partReceivers = new TransientMap<number, Reading>()
@@ -107,7 +107,7 @@ export class WorkerChannel {
     this.#thread = parts
     this.sharedState = sharedState
     this.#clock = clock
-    this.#outbox = new Outbox(
+    this.#batcher = new MessageBatcher(
       (messages) => {
         if (this.#finalError === undefined) port.postMessage(packRequests(messages))
         freeBatches(messages)
@@ -144,7 +144,7 @@ export class WorkerChannel {
   }
 
   send(message: ToPeer): void {
-    this.#outbox.add(message)
+    this.#batcher.add(message)
   }
 
   /**
@@ -174,7 +174,7 @@ export class WorkerChannel {
     if (this.#finalError !== undefined) throw this.#finalError
     const number = (this.#lastNumber += 1)
     this.send({ type: 'ask-now', number, request })
-    this.#outbox.flush()
+    this.#batcher.flush()
     for (;;) {
       const { answerCount } = this.sharedState
       const received = receiveMessageOnPort(this.#thread.urgentPort) as

@@ -26,7 +26,7 @@ import type { Driver } from '../../peer/driver/driver.ts'
 import type { GuestSessions } from '../../peer/driver/guest-sessions.ts'
 import { pulseMs, SharedSessionState, type SharedPeerState } from '../messages/shared-state.ts'
 import { CallNames } from './call-names.ts'
-import type { Outbox } from '../messages/outbox.ts'
+import type { MessageBatcher } from '../messages/message-batcher.ts'
 import { costOf, type ToApplication } from '../messages/messages.ts'
 import { packError } from '../messages/packed-errors.ts'
 import { endingIn } from '../../session/local/ending.ts'
@@ -44,7 +44,7 @@ interface Guest {
 
 export class ApplicationSessions implements GuestSessions {
   readonly #sharedState: SharedPeerState
-  readonly #outbox: Outbox<ToApplication>
+  readonly #batcher: MessageBatcher<ToApplication>
   readonly #keepsStalled: boolean
   readonly #guests = new Map<SessionId, Guest>()
   readonly #callIds = new CallNames()
@@ -66,11 +66,11 @@ export class ApplicationSessions implements GuestSessions {
   /** With `keepsStalled`, sessions stay alive while the application's event loop is blocked. */
   constructor(
     sharedState: SharedPeerState,
-    outbox: Outbox<ToApplication>,
+    batcher: MessageBatcher<ToApplication>,
     { keepsStalled }: { readonly keepsStalled: boolean },
   ) {
     this.#sharedState = sharedState
-    this.#outbox = outbox
+    this.#batcher = batcher
     this.#keepsStalled = keepsStalled
   }
 
@@ -123,7 +123,7 @@ export class ApplicationSessions implements GuestSessions {
     const call = this.#callIds.take(effect.call)
     if (call === undefined) return false
     const { sharedState } = this.#add(effect.session, this.#deadlineOf(effect.session))
-    this.#outbox.add({
+    this.#batcher.add({
       type: 'session-opened',
       effect: { ...effect, call },
       sharedState: sharedState.memory,
@@ -134,7 +134,7 @@ export class ApplicationSessions implements GuestSessions {
   onFailed(effect: Effect & { readonly type: 'fail-session' }): boolean {
     const call = this.#callIds.take(effect.call)
     if (call === undefined) return false
-    this.#outbox.add({ type: 'session-failed', effect: { ...effect, call } })
+    this.#batcher.add({ type: 'session-failed', effect: { ...effect, call } })
     return true
   }
 
@@ -167,9 +167,9 @@ export class ApplicationSessions implements GuestSessions {
   onStepped(): void {
     if (this.#driver === undefined) return
     const { core, storageTrouble: trouble, commonVersion: version } = this.#driver
-    if (trouble !== this.#storageTrouble) this.#outbox.add({ type: 'storage-trouble', trouble })
+    if (trouble !== this.#storageTrouble) this.#batcher.add({ type: 'storage-trouble', trouble })
     this.#storageTrouble = trouble
-    if (version !== this.#commonVersion) this.#outbox.add({ type: 'common-version', version })
+    if (version !== this.#commonVersion) this.#batcher.add({ type: 'common-version', version })
     this.#commonVersion = version
     const { lease } = this.#sharedState
     // Marks cost time for every write, and only a lease needs them.
@@ -191,13 +191,13 @@ export class ApplicationSessions implements GuestSessions {
       this.#sharedState.noteChanges()
     }
     if (replica.lastApplied === this.#lastApplied) {
-      this.#outbox.flush()
+      this.#batcher.flush()
       return
     }
     this.#lastApplied = replica.lastApplied
     this.#sendApplied()
     // Send the changes before the application can read them (W4).
-    this.#outbox.flush()
+    this.#batcher.flush()
     this.#sharedState.lastApplied = replica.lastApplied
   }
 
@@ -209,7 +209,7 @@ export class ApplicationSessions implements GuestSessions {
       if (name !== undefined) names.add(name)
     }
     this.tellAllGaps()
-    this.#outbox.add({ type: 'sessions-gone', error: packError(error), unsent: names })
+    this.#batcher.add({ type: 'sessions-gone', error: packError(error), unsent: names })
   }
 
   /** Sends a gap to each watch that has missed changes. Must run before a read that may show them (W4). */
@@ -235,7 +235,7 @@ export class ApplicationSessions implements GuestSessions {
         sent.push(item)
       }
     }
-    if (sent.length > 0) this.#outbox.add({ type: 'deliver', to, items: sent })
+    if (sent.length > 0) this.#batcher.add({ type: 'deliver', to, items: sent })
   }
 
   get #unreadBytes(): number {
@@ -275,7 +275,7 @@ export class ApplicationSessions implements GuestSessions {
       if (!isLate) nextMs = Math.min(nextMs, deadlineMs)
     }
     this.#nextPollMs = nextMs
-    if (hasLapsed) this.#outbox.add({ type: 'lapsed' })
+    if (hasLapsed) this.#batcher.add({ type: 'lapsed' })
   }
 
   /** Returns true if the application can receive this change. Otherwise its watch will get a gap. */
@@ -291,7 +291,7 @@ export class ApplicationSessions implements GuestSessions {
 
   #sendGaps(to: SessionId, guest: Guest): void {
     const items = takeGaps(guest)
-    if (items.length > 0) this.#outbox.add({ type: 'deliver', to, items })
+    if (items.length > 0) this.#batcher.add({ type: 'deliver', to, items })
   }
 
   #sendApplied(): void {
@@ -300,7 +300,7 @@ export class ApplicationSessions implements GuestSessions {
     const left = this.#awaited.filter((awaited) => awaited > zxid)
     if (left.length === this.#awaited.length) return
     this.#awaited = left
-    this.#outbox.add({ type: 'applied', zxid })
+    this.#batcher.add({ type: 'applied', zxid })
   }
 }
 

@@ -32,7 +32,7 @@ import type {
   UrgentAnswer,
   UrgentRequest,
 } from '../messages/messages.ts'
-import { Outbox } from '../messages/outbox.ts'
+import { MessageBatcher } from '../messages/message-batcher.ts'
 import { packError } from '../messages/packed-errors.ts'
 import { packMail } from '../messages/packed-mail.ts'
 import { unpackRequests } from '../messages/packed-requests.ts'
@@ -68,7 +68,7 @@ class PeerService {
   readonly #backups: BackupTable
   readonly #sharedState: SharedPeerState
   readonly #urgentPort: MessagePort
-  readonly #outbox: Outbox<ToApplication>
+  readonly #batcher: MessageBatcher<ToApplication>
   readonly #diagnostics: DiagnosticsSource
   /** Cancels unanswered requests, by their number. */
   readonly #controllers = new Map<number, AbortController>()
@@ -79,7 +79,7 @@ class PeerService {
     dependencies: {
       readonly sharedState: SharedPeerState
       readonly urgentPort: MessagePort
-      readonly outbox: Outbox<ToApplication>
+      readonly batcher: MessageBatcher<ToApplication>
       readonly diagnostics: DiagnosticsSource
     },
   ) {
@@ -88,9 +88,9 @@ class PeerService {
     this.#backups = new BackupTable(started.peer)
     this.#sharedState = dependencies.sharedState
     this.#urgentPort = dependencies.urgentPort
-    this.#outbox = dependencies.outbox
+    this.#batcher = dependencies.batcher
     this.#diagnostics = dependencies.diagnostics
-    this.#series = new SeriesTable(started.driver.state, (part) => this.#outbox.add(part))
+    this.#series = new SeriesTable(started.driver.state, (part) => this.#batcher.add(part))
   }
 
   /** Dispatches a message. Watches must learn of missed changes (`tellAllGaps`) before a read can show those. */
@@ -150,7 +150,7 @@ class PeerService {
     const { type } = request.read
     const hasZnode = (type === 'get' || type === 'find') && reply.error === undefined
     const znode = hasZnode ? (reply.value as ReadResult | undefined) : undefined
-    this.#outbox.add(znode ? { type: 'znode', number, znode } : { type: 'reply', number, reply })
+    this.#batcher.add(znode ? { type: 'znode', number, znode } : { type: 'reply', number, reply })
   }
 
   async #answer(
@@ -164,8 +164,9 @@ class PeerService {
       reply = { error: packError(error) }
     }
     this.#controllers.delete(number)
-    this.#outbox.add({ type: 'reply', number, reply })
-    if (request.type === 'backup' && 'value' in reply) this.#outbox.flush(ownBuffersOf(reply.value))
+    this.#batcher.add({ type: 'reply', number, reply })
+    if (request.type === 'backup' && 'value' in reply)
+      this.#batcher.flush(ownBuffersOf(reply.value))
   }
 
   #startRequest(
@@ -291,18 +292,18 @@ async function serve(data: ProgramData, isFirst = true): Promise<void> {
   const { port, urgentPort, memory, options, channels } = data
   alignClock(data.wallAheadMs)
   const sharedState = new SharedPeerState(memory)
-  const outbox = new Outbox<ToApplication>((messages, moved) => {
+  const batcher = new MessageBatcher<ToApplication>((messages, moved) => {
     sharedState.noteMail()
     port.postMessage(packMail({ at: guests.lastApplied, messages }), moved ?? [])
   }, nextMicrotask)
-  const send = (message: ToApplication): void => outbox.add(message)
+  const send = (message: ToApplication): void => batcher.add(message)
   const diagnostics = new DiagnosticsSource(
     (channel, message) => send({ type: 'diagnostics', channel, message }),
     sharedState,
   )
   diagnostics.listen(channels)
   const keepsStalled = options.onAppStall === 'keep'
-  const guests = new ApplicationSessions(sharedState, outbox, { keepsStalled })
+  const guests = new ApplicationSessions(sharedState, batcher, { keepsStalled })
   const lookups = new LookupRelay(send)
   const passwords = new PasswordRequests(send)
   let started: StartedPeer
@@ -321,7 +322,12 @@ async function serve(data: ProgramData, isFirst = true): Promise<void> {
   const { peer, driver } = started
   guests.start(driver)
   relayEvents(started, sharedState, send)
-  const service = new PeerService(started, guests, { sharedState, urgentPort, outbox, diagnostics })
+  const service = new PeerService(started, guests, {
+    sharedState,
+    urgentPort,
+    batcher,
+    diagnostics,
+  })
   const onMessage = (message: ToPeer): void => {
     if (message.type === 'discovered') lookups.onDiscovered(message.found)
     else if (message.type === 'password') passwords.onReply(message.number, message.reply)

@@ -15,7 +15,7 @@ import { Changes } from './changes.ts'
 import { Contacts, type Contact, type ContactsHost } from './contacts.ts'
 import type { Ask, Batch } from './messages.ts'
 import { findOrphans, type Report } from './orphans.ts'
-import type { Outgoing } from './outbox.ts'
+import type { Outgoing } from './sent-batches.ts'
 
 /** The others learn of a key at once if this fraction of its limit is unconfirmed, and otherwise at the next tick. */
 const urgentPart = 1 / 20
@@ -100,10 +100,10 @@ export class Agreement {
     limit: number | undefined,
   ): boolean {
     if (limit !== undefined && used + cost > limit) return true
-    const { count, isBehind, outbox } = this.contacts
+    const { count, isBehind, sentBatches } = this.contacts
     if (this.arrival.holdsCallers || asks !== undefined) return false
     if (count === 1) return true
-    if (limit === undefined || isBehind || outbox.isFull) return false
+    if (limit === undefined || isBehind || sentBatches.isFull) return false
     // This is `unconfirmedCost + cost <= room / count`, where `room` is what the confirmed takes leave of the limit.
     return (count - 1) * unconfirmedCost + count * cost <= limit - used
   }
@@ -201,7 +201,7 @@ export class Agreement {
     if (this.#changes.size + this.#unsent.size + this.#decided.length === 0) return undefined
     const { deltas, onConfirmed } = this.#changes.drain(this.#host.nowMs())
     const [asks, decided] = [[...this.#unsent.values()], this.#decided]
-    for (const ask of asks) ask.number = this.contacts.outbox.lastNumber + 1
+    for (const ask of asks) ask.number = this.contacts.sentBatches.lastNumber + 1
     this.#unsent.clear()
     this.#decided = []
     return { batch: { deltas, asks: asks.map(askOf), decided }, onConfirmed }

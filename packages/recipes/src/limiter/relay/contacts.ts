@@ -9,7 +9,7 @@
 import type { Delta } from '../counting/messages.ts'
 import type { Ask, Batch, CatchUp, Logged, Message } from './messages.ts'
 import type { Report } from './orphans.ts'
-import { Outbox, type Outgoing } from './outbox.ts'
+import { SentBatches, type Outgoing } from './sent-batches.ts'
 
 export const tickMs = 20
 export const silentTicks = 12
@@ -69,7 +69,7 @@ export interface ContactsHost {
 }
 
 export class Contacts {
-  readonly outbox = new Outbox()
+  readonly sentBatches = new SentBatches()
   /** The Lamport time. */
   time = 0
   tick = 0
@@ -123,7 +123,7 @@ export class Contacts {
   flush(isProbe = false): void {
     const outgoing = this.#host.takeBatch() ?? (isProbe ? probe() : undefined)
     if (outgoing === undefined) return
-    this.outbox.add(outgoing, this.#host.nowMs(), this.tick)
+    this.sentBatches.add(outgoing, this.#host.nowMs(), this.tick)
     if (!this.isAlone) this.#send({ batch: outgoing.batch })
     this.#update()
   }
@@ -145,7 +145,7 @@ export class Contacts {
     this.#isTicking = false
     this.tick += 1
     // An ask that awaits an earlier one must notice if the process of that one falls silent.
-    this.flush(this.#host.hasOpenAsks() && this.isConfirmed(this.outbox.lastNumber))
+    this.flush(this.#host.hasOpenAsks() && this.isConfirmed(this.sentBatches.lastNumber))
     const nowMs = this.#host.nowMs()
     for (const contact of this.#all.values()) {
       if (contact.isInContact && this.#isSilent(contact)) {
@@ -232,7 +232,7 @@ export class Contacts {
   }
 
   #onConfirmed(contact: Contact, own: number, has: Message['has']): void {
-    contact.confirmed = Math.max(contact.confirmed, Math.min(own, this.outbox.lastNumber))
+    contact.confirmed = Math.max(contact.confirmed, Math.min(own, this.sentBatches.lastNumber))
     contact.isInContact ||= !this.#isSilent(contact)
     for (const [id, number] of has) {
       const third = this.#all.get(id)
@@ -241,23 +241,27 @@ export class Contacts {
   }
 
   #isSilent({ confirmed, sinceTick }: Contact): boolean {
-    if (confirmed >= this.outbox.lastNumber) return false
-    return this.tick - Math.max(sinceTick, this.outbox.tickOf(confirmed + 1)) >= silentTicks
+    if (confirmed >= this.sentBatches.lastNumber) return false
+    return this.tick - Math.max(sinceTick, this.sentBatches.tickOf(confirmed + 1)) >= silentTicks
   }
 
   /** `from` is the number of this process's last batch that the other one has. */
   #sendCatchUp(to: string, from: number | undefined): void {
     this.flush()
-    const { outbox } = this
+    const { sentBatches } = this
     const asks = this.#host.openAsks()
     if (from !== undefined)
-      return this.#send({ catchUp: { to, parts: outbox.after(from, this.#host.nowMs()), asks } })
+      return this.#send({
+        catchUp: { to, parts: sentBatches.after(from, this.#host.nowMs()), asks },
+      })
     const { logged, deltas } = this.#host.unlogged()
     const senders = [...this.#all.values(), ...this.#former.values()].filter(
       ({ received, hasLeft }) => received >= 0 && !hasLeft,
     )
     const relayed = { from: senders.map(({ id }) => id), deltas: this.#host.relayed() }
-    this.#send({ catchUp: { to, parts: [[outbox.lastNumber, 0, deltas]], asks, logged, relayed } })
+    this.#send({
+      catchUp: { to, parts: [[sentBatches.lastNumber, 0, deltas]], asks, logged, relayed },
+    })
   }
 
   #answer(): void {
@@ -283,12 +287,18 @@ export class Contacts {
     for (const { id, received } of this.#all.values()) if (received >= 0) has.push([id, received])
     this.#owesAnswer = false
     const { id: from } = this.#host
-    this.#host.publish({ from, number: this.outbox.lastNumber, time: this.time, has, ...content })
+    this.#host.publish({
+      from,
+      number: this.sentBatches.lastNumber,
+      time: this.time,
+      has,
+      ...content,
+    })
   }
 
   #update(): void {
-    const { outbox } = this
-    let [inContactUpTo, allUpTo] = [outbox.lastNumber, outbox.lastNumber]
+    const { sentBatches } = this
+    let [inContactUpTo, allUpTo] = [sentBatches.lastNumber, sentBatches.lastNumber]
     this.count = 1
     this.isBehind = false
     for (const { isInContact, confirmed, received, announced } of this.#all.values()) {
@@ -299,8 +309,8 @@ export class Contacts {
       this.isBehind ||= received < announced
     }
     this.#confirmedUpTo = inContactUpTo
-    outbox.confirm(inContactUpTo, allUpTo)
-    if (this.#owesAnswer || this.#wantTick < Infinity || inContactUpTo < outbox.lastNumber)
+    sentBatches.confirm(inContactUpTo, allUpTo)
+    if (this.#owesAnswer || this.#wantTick < Infinity || inContactUpTo < sentBatches.lastNumber)
       this.requestTick()
   }
 }

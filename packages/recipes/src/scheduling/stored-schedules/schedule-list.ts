@@ -131,7 +131,7 @@ export async function listPlans<Data = unknown>(
 }
 
 /** Returns up to `count` keys of the schedules at `path` that contain the text, in any case. It reads no schedule. */
-export async function findPlanKeys(
+export async function findScheduleKeys(
   session: Session,
   path: string,
   text: string,

@@ -97,13 +97,13 @@ export class HeadAccess {
 
   /** Reads the head, unless a request is in flight, or one was answered within `intervalMs`. */
   read(kind: ReadKind, intervalMs: number, { withinMs, onAnswer }: RequestOptions = {}): void {
-    const { nowMs, outbox } = this.#state
+    const { nowMs, output } = this.#state
     if (this.isBusy || nowMs < this.#answeredMs + intervalMs) return
     this.#request = { kind, sentMs: nowMs, onAnswer }
     const proof =
       kind === 'check' ? ({ probes: true, isRoutine: true } as const) : { probes: kind === 'probe' }
     const scope = { greets: countsForHold(kind), listsTail: kind === 'read' }
-    outbox.add({ type: 'read-head', ...proof, ...scope, withinMs })
+    output.add({ type: 'read-head', ...proof, ...scope, withinMs })
   }
 
   /**
@@ -120,7 +120,7 @@ export class HeadAccess {
     const mayGrow =
       reading.head?.claimant === 0 && reading.head.chain === head.chain && isTailFinal !== true
     const withoutTail = reading.head === null || !mayGrow ? undefined : reading.withoutTail
-    this.#state.outbox.add({
+    this.#state.output.add({
       type: 'write-head',
       head: { ...head, ...withoutTail, counter },
       version,

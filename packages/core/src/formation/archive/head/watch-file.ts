@@ -5,22 +5,22 @@
  * Invariant U9: a member that follows a leader deletes its stored hold.
  */
 import type { ArchiveOptions, WatchRecord } from '../../../step/archive.ts'
-import type { Outbox } from '../../../step/outbox.ts'
+import type { StepOutput } from '../../../step/step-output.ts'
 
 export class WatchFile {
-  readonly #outbox: Outbox
+  readonly #output: StepOutput
   readonly #isRegistry: boolean
   /** Records are not synced, so a later one without a hold proves nothing. */
   #hasWrittenHold: boolean
 
-  constructor(outbox: Outbox, options: ArchiveOptions) {
-    this.#outbox = outbox
+  constructor(output: StepOutput, options: ArchiveOptions) {
+    this.#output = output
     this.#isRegistry = options.isRegistry
     this.#hasWrittenHold = options.watched !== undefined
   }
 
   write(record: WatchRecord): void {
-    this.#outbox.add({ type: 'persist-watch', record })
+    this.#output.add({ type: 'persist-watch', record })
     this.#hasWrittenHold ||= record.unchangedMs > 0
   }
 
@@ -28,6 +28,6 @@ export class WatchFile {
   deleteHold(): void {
     if (!this.#hasWrittenHold || !this.#isRegistry) return
     this.#hasWrittenHold = false
-    this.#outbox.add({ type: 'delete-watch' })
+    this.#output.add({ type: 'delete-watch' })
   }
 }

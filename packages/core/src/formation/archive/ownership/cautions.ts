@@ -35,7 +35,7 @@ export class Cautions {
   #maybeWarnOfEpochs({ epoch }: Tenure): void {
     if (this.#hasWarnedOfEpochs || epoch < maxEpoch / 2) return
     this.#hasWarnedOfEpochs = true
-    this.#parts.state.outbox.add(epochsWarning(epoch))
+    this.#parts.state.output.add(epochsWarning(epoch))
   }
 
   #maybeWarnOfPrefix({ blocker }: Tenure): void {
@@ -45,6 +45,6 @@ export class Cautions {
     // Data that has never had a bucket, or has another name, is only at the wrong URL. The status says that.
     if (marker.applied === null || blocker.name !== options.name) return
     this.#hasWarnedOfPrefix = true
-    state.outbox.add(takenPrefixWarning(options.label))
+    state.output.add(takenPrefixWarning(options.label))
   }
 }

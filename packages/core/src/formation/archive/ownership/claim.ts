@@ -260,7 +260,7 @@ export class Claim {
 
   #stepRestore(head: Head, data: OwnData): ArchiveBlocker {
     const { state, access, roster, random, wallMs } = this.#parts
-    const { nowMs, outbox } = state
+    const { nowMs, output } = state
     const key = JSON.stringify([head.generation, head.chain, head.lineage, firstEpochAfter(head)])
     if (this.#restore?.key !== key) {
       this.#restore = {
@@ -294,7 +294,7 @@ export class Claim {
       }
       const supersedes = joinLineages(head.lineage, data.lineage)
       this.#preparing = restore
-      outbox.add({
+      output.add({
         type: 'prepare-restore',
         head,
         seed,
@@ -308,7 +308,7 @@ export class Claim {
   #reopen({ isPristine }: OwnData): void {
     const { state } = this.#parts
     this.#hasReopened = true
-    state.outbox.add({ type: 'reopen', reopening: { type: 'restore', hasData: !isPristine } })
+    state.output.add({ type: 'reopen', reopening: { type: 'restore', hasData: !isPristine } })
   }
 }
 

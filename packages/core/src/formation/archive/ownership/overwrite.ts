@@ -60,10 +60,10 @@ export class Overwrite {
       return
     }
     if (reading.head === null && this.#isOwner && options.isDatabase)
-      state.outbox.add(emptiedTableWarning(options.label))
+      state.output.add(emptiedTableWarning(options.label))
     const keptAs = this.#dump?.keptAs
     const isOwn = ['opening', 'owning', 'closing', 'closed'].includes(to)
-    if (isOwn && keptAs !== undefined) state.outbox.add(foreignDumpWarning(options.label, keptAs))
+    if (isOwn && keptAs !== undefined) state.output.add(foreignDumpWarning(options.label, keptAs))
     this.#isOwner = to === 'owning' || (this.#isOwner && (isOwn || to === 'taking-back'))
     if (to !== 'overwritten' || reading.head === null) this.#dump = null
     else if (this.#dump?.version !== reading.version)

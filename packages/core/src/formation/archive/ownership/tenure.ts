@@ -405,7 +405,7 @@ export class Tenure {
     const { state, options } = this.#parts
     if (this.#hasWarnedOfLoss || head.chain === null) return
     this.#hasWarnedOfLoss = discardsWrites(head, data, state.history.start.last)
-    if (this.#hasWarnedOfLoss) state.outbox.add(replacedChainWarning(options, head.chain))
+    if (this.#hasWarnedOfLoss) state.output.add(replacedChainWarning(options, head.chain))
   }
 
   /** Keeps the marker, the chain and the head up to date. */
@@ -461,7 +461,7 @@ export class Tenure {
     const { state, marker, options } = this.#parts
     // With discovery, the warning of the bootstrap has said this.
     if (data.isPristine && marker.proposed === null && state.options.formation === undefined)
-      state.outbox.add(emptyStartWarning(options.label))
+      state.output.add(emptyStartWarning(options.label))
     const { service, generation, moves } = head
     marker.propose({ service, generation, ensembleId: data.ensembleId, closedAt, moves })
   }

@@ -81,7 +81,7 @@ export class Appends {
     if (!this.#takeCredit()) return 'throttled'
     const { writtenMs } = access
     this.#last = { sentMs: state.nowMs, writtenMs, isFirst: writtenMs !== this.#last.writtenMs }
-    state.outbox.add({ type: 'append-pages', chain, pages, version, upToMs: wallMs() })
+    state.output.add({ type: 'append-pages', chain, pages, version, upToMs: wallMs() })
     return 'sent'
   }
 

@@ -59,7 +59,7 @@ export class Saves {
     this.#confirm(this.wantedUpTo)
     if (!this.#warnings.admits(state.nowMs)) return
     const message = `the leader lacks the option backup, so nothing is uploaded to ${options.label}, and durable work does not wait. That is normal during a rollout that adds the option. Otherwise give it to every replica`
-    state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+    state.output.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
   step(): void {
@@ -75,6 +75,6 @@ export class Saves {
   #confirm(upTo: number): void {
     if (upTo <= this.savedUpTo) return
     this.savedUpTo = upTo as Zxid
-    this.#parts.state.outbox.add({ type: 'saved', upTo: this.savedUpTo })
+    this.#parts.state.output.add({ type: 'saved', upTo: this.savedUpTo })
   }
 }

@@ -199,7 +199,7 @@ export class Uploads {
     failures.count = failure === undefined ? 0 : failures.count + 1
     if (failures.count < warnedCompactionCount || !failures.warnings.admits(state.nowMs)) return
     const message = `no snapshot reaches ${options.label}, so it grows, and a restore takes longer. Writes continue. The cause: ${String(failure)}`
-    state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+    state.output.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
   onChecked(incompleteId: string | undefined): void {
@@ -208,7 +208,7 @@ export class Uploads {
     this.#incompleteId = incompleteId
     const { state, options } = this.#parts
     const message = `objects at ${options.label} were deleted, so the leader uploads all data again: remove any rule or job that deletes them, or moves them to offline storage`
-    state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+    state.output.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
   /** A new chain replaces the old one only once it has all that is saved there. */
@@ -221,7 +221,7 @@ export class Uploads {
 
   #begin(head: Head, demand: Demand): void {
     const { state, options, replica, wallMs } = this.#parts
-    const { nowMs, history, outbox } = state
+    const { nowMs, history, output } = state
     const { isUrgent, isAwaited, append } = demand
     const chain = this.#lagging ?? this.#withTail(this.chainFor(head), append?.upTo)
     const logged = Math.min(append?.upTo ?? replica().lastApplied, history.durable.last) as Zxid
@@ -238,7 +238,7 @@ export class Uploads {
     const { uploadMs } = paceOf(options)
     this.#nextMs = nowMs + Math.min(Math.max(uploadMs, backlogBytes / maxBytesPerMs), renewMs)
     this.#log = { sentMs: nowMs }
-    outbox.add({ type: 'upload-log', chain, upTo: logged, upToMs: wallMs() })
+    output.add({ type: 'upload-log', chain, upTo: logged, upToMs: wallMs() })
   }
 
   /** Only a run of this leader counts as saved, so the tail must leave something to append. */
@@ -278,12 +278,12 @@ export class Uploads {
   }
 
   #maybeCheck(chain: Chain): void {
-    const { nowMs, outbox } = this.#parts.state
+    const { nowMs, output } = this.#parts.state
     this.#nextCheckMs ??= nowMs + checkChainMs
     if (nowMs < this.#nextCheckMs) return
     this.#nextCheckMs = nowMs + checkChainMs
     this.#awaitsCheckUntilMs = nowMs + this.#checkWaitMs
-    outbox.add({ type: 'check-chain', chain })
+    output.add({ type: 'check-chain', chain })
   }
 
   /** Returns the size of the applied pages after the chain, which a snapshot would spare; `Infinity` if the log cannot continue it. */
@@ -302,7 +302,7 @@ export class Uploads {
     const { state, checkpoints } = this.#parts
     const snapshot = this.#snapshot
     if (snapshot?.awaits === undefined || checkpoints.writtenUpTo < snapshot.awaits.zxid) return
-    state.outbox.add({ type: 'upload-snapshot', generation, upToMs: snapshot.awaits.upToMs })
+    state.output.add({ type: 'upload-snapshot', generation, upToMs: snapshot.awaits.upToMs })
     snapshot.awaits = undefined
   }
 }

@@ -19,7 +19,7 @@ interface Sent {
   readonly onConfirmed: () => void
 }
 
-export class Outbox {
+export class SentBatches {
   /** The number of the latest batch. They count from 1. */
   lastNumber = 0
   readonly #kept = new Map<number, Sent>()

@@ -25,7 +25,7 @@ interface Entry {
   givenBytes: number
 }
 
-export class Outbox {
+export class SendQueue {
   /** The size of the pieces that have not left this process in full. */
   queuedBytes = 0
   readonly #stream: Stream
@@ -34,7 +34,7 @@ export class Outbox {
   readonly #given: Entry[] = []
   #waiting: Entry[] = []
   #writingBytes = 0
-  /** The largest piece since the outbox was empty. */
+  /** The largest piece since the queue was empty. */
   #largestBytes = 0
   /** True from a `skip` until the stream takes something. A receiver that has stopped gains nothing from a second backlog. */
   #isStalled = false

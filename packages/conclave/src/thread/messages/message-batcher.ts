@@ -2,7 +2,7 @@
 
 type Post<Message> = (messages: readonly Message[], moved?: ArrayBuffer[]) => void
 
-export class Outbox<Message> {
+export class MessageBatcher<Message> {
   readonly #post: Post<Message>
   readonly #later: (callback: () => void) => void
   #waiting: Message[] = []

@@ -9,7 +9,7 @@ import type { PeerId, SessionId } from '../ids.ts'
 import type { LogRecord } from './log-record.ts'
 import type { Message } from './messages.ts'
 
-export class Outbox {
+export class StepOutput {
   #sends = new Map<PeerId, Message[]>()
   #deliveries = new Map<SessionId, Delivery[]>()
   #records: LogRecord[] = []
