@@ -1,7 +1,7 @@
 /** The dashboard page of one lock: its holders, and its waiters in their order. Those of the lock table have no znodes. */
 import type { LockState } from '@conclave/recipes'
 import { shownName, znodeLink } from './links.ts'
-import { html, moment, named, type Markup } from './markup.ts'
+import { html, moment, named, table, type Markup } from './markup.ts'
 import { kindOf } from './overview-rows.ts'
 import { paged } from './paging.ts'
 import { counted, duration } from './words.ts'
@@ -46,21 +46,6 @@ export function lockPage(
         <span>${counted(waiters.length, 'waiter')}</span> <span>${znodeLink(path, 'znode')}</span>
       </p>
     </section>
-    <section id="page">
-      <table>
-        <thead>
-          <tr>
-            <th>Process</th>
-            <th>State</th>
-            <th>Token</th>
-            <th>Since</th>
-          </tr>
-        </thead>
-        <tbody>
-          ${rows}
-        </tbody>
-      </table>
-      ${links}
-    </section>
+    <section id="page">${table(['Process', 'State', 'Token', 'Since'], rows)} ${links}</section>
   `
 }

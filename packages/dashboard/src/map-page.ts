@@ -6,7 +6,7 @@ import type { Session } from '@conclave/core'
 import { readMapEntry, readMapPage, type MapPage } from '@conclave/recipes'
 import { isRecord } from '@conclave/runtime'
 import { znodeHref } from './links.ts'
-import { hidden, html, moment, named, type Content, type Markup } from './markup.ts'
+import { hidden, html, moment, named, table, type Content, type Markup } from './markup.ts'
 import { keysMeantBy } from './search-text.ts'
 import { breadcrumbs } from './znode-page.ts'
 
@@ -67,17 +67,7 @@ function keyTable(entries: MapPage['entries'], nowMs: number): Markup {
         <td data-label="Expires">${expiry(expiresMs, nowMs)}</td>
       </tr>`,
   )
-  return html`<table>
-    <thead>
-      <tr>
-        <th>Key</th>
-        <th>Expires</th>
-      </tr>
-    </thead>
-    <tbody>
-      ${rows}
-    </tbody>
-  </table>`
+  return table(['Key', 'Expires'], rows)
 }
 
 /** Nothing marks the map of a session store, but both frameworks store JSON with a cookie. better-auth has a `session`. */

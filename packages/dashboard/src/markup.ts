@@ -113,3 +113,17 @@ function write(content: Content): string {
 function escaped(text: string): string {
   return text.replace(unsafe, (character) => entities[character] ?? '')
 }
+
+/** Returns a table with a row of plain headings. */
+export function table(headings: readonly string[], rows: Content): Markup {
+  return html`<table>
+    <thead>
+      <tr>
+        ${headings.map((heading) => html`<th>${heading}</th>`)}
+      </tr>
+    </thead>
+    <tbody>
+      ${rows}
+    </tbody>
+  </table>`
+}

@@ -1,7 +1,7 @@
 /** Renders the tables of locks and jobs on the dashboard's start page. */
 import { jobCondition, type JobCondition, type JobState, type LockState } from '@conclave/recipes'
 import { jobHref, lockLink, znodeLink } from './links.ts'
-import { cell, html, moment, named, type Content, type Markup } from './markup.ts'
+import { cell, html, moment, named, table, type Content, type Markup } from './markup.ts'
 import { duration, errorText } from './words.ts'
 
 const kinds: Readonly<Record<LockState['kind'], string>> = {
@@ -32,20 +32,10 @@ export const tones: Readonly<Record<JobState['state'], string>> = {
 
 /** Returns the table of locks. */
 export function lockRows(locks: readonly LockState[], nowMs: number): Markup {
-  return html`<table>
-    <thead>
-      <tr>
-        <th>Name</th>
-        <th>Held by</th>
-        <th>Since</th>
-        <th>Token</th>
-        <th>Waiting</th>
-      </tr>
-    </thead>
-    <tbody>
-      ${locks.map((lock) => lockRow(lock, nowMs))}
-    </tbody>
-  </table>`
+  return table(
+    ['Name', 'Held by', 'Since', 'Token', 'Waiting'],
+    locks.map((lock) => lockRow(lock, nowMs)),
+  )
 }
 
 /** Returns `lock`, `semaphore for 2` or `leader, of Curator`. */
@@ -99,20 +89,10 @@ function names(users: readonly { readonly name: string }[], path: string, role: 
 
 /** Returns the table of jobs. */
 export function jobRows(jobs: readonly JobState[], nowMs: number): Markup {
-  return html`<table>
-    <thead>
-      <tr>
-        <th>Name</th>
-        <th>Last result</th>
-        <th>Began</th>
-        <th>Where</th>
-        <th>Next</th>
-      </tr>
-    </thead>
-    <tbody>
-      ${jobs.map((job) => jobRow(job, nowMs))}
-    </tbody>
-  </table>`
+  return table(
+    ['Name', 'Last result', 'Began', 'Where', 'Next'],
+    jobs.map((job) => jobRow(job, nowMs)),
+  )
 }
 
 function jobRow(job: JobState, nowMs: number): Markup {

@@ -2,7 +2,7 @@
 import { queueConditions, type QueueCondition, type QueueState } from '@conclave/recipes'
 import { ageIfOld } from './ages.ts'
 import { queueHref } from './links.ts'
-import { cell, html, named, type Content, type Markup } from './markup.ts'
+import { cell, html, named, table, type Content, type Markup } from './markup.ts'
 import { paceOf } from './queue-activity.ts'
 import type { SurveyedQueue } from './queue-surveys.ts'
 import { counted, duration, number, size } from './words.ts'
@@ -37,20 +37,10 @@ export function capacity({ workers, bytes, maxBytes }: QueueState): string {
 
 /** Returns the table. */
 export function queueRows(queues: readonly SurveyedQueue[], nowMs: number): Markup {
-  return html`<table>
-    <thead>
-      <tr>
-        <th>Name</th>
-        <th>Waiting</th>
-        <th>Delayed</th>
-        <th>Running</th>
-        <th>Failed</th>
-      </tr>
-    </thead>
-    <tbody>
-      ${queues.map((queue) => queueRow(queue, nowMs))}
-    </tbody>
-  </table>`
+  return table(
+    ['Name', 'Waiting', 'Delayed', 'Running', 'Failed'],
+    queues.map((queue) => queueRow(queue, nowMs)),
+  )
 }
 
 function queueRow(queue: SurveyedQueue, nowMs: number): Markup {

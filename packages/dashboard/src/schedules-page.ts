@@ -13,7 +13,17 @@ import {
 } from '@conclave/recipes'
 import { attempts, buttons, type JobQuery } from './job-page.ts'
 import { schedulesHref, shownName } from './links.ts'
-import { cell, exact, hidden, html, moment, named, type Content, type Markup } from './markup.ts'
+import {
+  cell,
+  exact,
+  hidden,
+  html,
+  moment,
+  named,
+  table,
+  type Content,
+  type Markup,
+} from './markup.ts'
 import { tones } from './overview-rows.ts'
 import { paged } from './paging.ts'
 import { searchedIn } from './search-text.ts'
@@ -207,17 +217,4 @@ function scheduleRow(path: string, schedule: StoredPlan, nowMs: number): Markup 
     ${cell('Began', startedAt && moment(startedAt.getTime(), 'seconds'))} ${cell('Where', by)}
     ${cell('Next', isPaused ? html`<span class="badge warning">paused</span>` : dueTime(nextAt?.getTime(), nowMs))}
   </tr>`
-}
-
-function table(headings: readonly string[], rows: Content): Markup {
-  return html`<table>
-    <thead>
-      <tr>
-        ${headings.map((heading) => html`<th>${heading}</th>`)}
-      </tr>
-    </thead>
-    <tbody>
-      ${rows}
-    </tbody>
-  </table>`
 }

@@ -3,7 +3,17 @@ import { TextDecoder } from 'node:util'
 import { CoordinationError, formatZxid, type ReadResult, type Session } from '@conclave/core'
 import { childPath, messageOf } from '@conclave/core/internal'
 import { shownName, znodeHref, znodeLink } from './links.ts'
-import { cell, exact, hidden, html, moment, named, type Content, type Markup } from './markup.ts'
+import {
+  cell,
+  exact,
+  hidden,
+  html,
+  moment,
+  named,
+  table,
+  type Content,
+  type Markup,
+} from './markup.ts'
 import { paged } from './paging.ts'
 import { capitalized, counted } from './words.ts'
 import { hexOf, isTypable, textOf, type ValueFormat } from './znode-value.ts'
@@ -123,19 +133,7 @@ function factsOf({ stat }: ReadResult): Markup {
 }
 
 function childTable(rows: Content): Markup {
-  return html`<table>
-    <thead>
-      <tr>
-        <th>Name</th>
-        <th>Value</th>
-        <th>Children</th>
-        <th>Changed</th>
-      </tr>
-    </thead>
-    <tbody>
-      ${rows}
-    </tbody>
-  </table>`
+  return table(['Name', 'Value', 'Children', 'Changed'], rows)
 }
 
 function childRow(path: string, znode: ReadResult | undefined): Content {

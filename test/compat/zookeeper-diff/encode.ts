@@ -5,24 +5,19 @@ import {
   writeAcl,
   writeAddWatchRequest,
   writeAuthRequest,
-  writeCheckRequest,
   writeConnectRequest,
   writeCreateRequest,
   writeCreateTtlRequest,
-  writeDeleteRequest,
-  writeExistsRequest,
-  writeGetAclRequest,
-  writeGetAllChildrenNumberRequest,
-  writeGetChildrenRequest,
-  writeGetDataRequest,
   writeGetEphemeralsRequest,
+  writePathRequest,
   writeReconfigRequest,
   writeRemoveWatchesRequest,
   writeRequestHeader,
   writeSetDataRequest,
   writeSetWatches2Request,
   writeSetWatchesRequest,
-  writeSyncRequest,
+  writeVersionedPathRequest,
+  writeWatchedPathRequest,
   type ConnectRequest,
 } from '@conclave/zookeeper'
 import type { Damage, Data, Record } from './program.ts'
@@ -87,10 +82,10 @@ function writeRecord(writer: JuteWriter, record: Record, seen: bigint): void {
       writeCreateTtlRequest(writer, { ...record, data: bytesOf(record.data) })
       return
     case 'delete':
-      writeDeleteRequest(writer, record)
+      writeVersionedPathRequest(writer, record)
       return
     case 'check':
-      writeCheckRequest(writer, record)
+      writeVersionedPathRequest(writer, record)
       return
     case 'setData':
       writeSetDataRequest(writer, { ...record, data: bytesOf(record.data) })
@@ -131,26 +126,26 @@ function writeMultiHeader(writer: JuteWriter, opcode: number, done: boolean): vo
 function writeReading(writer: JuteWriter, record: Record, seen: bigint): void {
   switch (record.op) {
     case 'exists':
-      writeExistsRequest(writer, record)
+      writeWatchedPathRequest(writer, record)
       return
     case 'getData':
-      writeGetDataRequest(writer, record)
+      writeWatchedPathRequest(writer, record)
       return
     case 'getChildren':
     case 'getChildren2':
-      writeGetChildrenRequest(writer, record)
+      writeWatchedPathRequest(writer, record)
       return
     case 'getAcl':
-      writeGetAclRequest(writer, record)
+      writePathRequest(writer, record)
       return
     case 'sync':
-      writeSyncRequest(writer, record)
+      writePathRequest(writer, record)
       return
     case 'getEphemerals':
       writeGetEphemeralsRequest(writer, { prefixPath: record.path })
       return
     case 'getAllChildrenNumber':
-      writeGetAllChildrenNumberRequest(writer, record)
+      writePathRequest(writer, record)
       return
     case 'checkWatches':
     case 'removeWatches':

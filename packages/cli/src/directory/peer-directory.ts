@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { request, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { join, resolve } from 'node:path'
+import { text as textOf } from 'node:stream/consumers'
 import { StoppedTree } from './stopped-tree.ts'
 
 /** A request to the peer failed or timed out. */
@@ -136,12 +137,6 @@ async function* bodyOf(response: IncomingMessage, idleMs: number): AsyncGenerato
     yield part
     socket.setTimeout(idleMs)
   }
-}
-
-async function textOf(response: AsyncIterable<Buffer>): Promise<string> {
-  const parts: Buffer[] = []
-  for await (const part of response) parts.push(part)
-  return Buffer.concat(parts).toString()
 }
 
 /** Returns the error in an answer, which can be JSON or a line of text. */

@@ -7,6 +7,7 @@ import { once } from 'node:events'
 import { request, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
+import { text as textOf } from 'node:stream/consumers'
 import { CoordinationError, messageOf, type ErrorCode, type Outcome } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { onAbort, type Clock } from '@conclave/runtime'
@@ -157,10 +158,4 @@ interface AnsweredError {
 function lost({ what }: HostRequest, cause: unknown, outcome: Outcome): CoordinationError {
   const message = `${what} has no connection to the process that runs the peer: ${messageOf(cause)}`
   return new CoordinationError('PEER_CLOSED', message, { outcome, cause })
-}
-
-async function textOf(response: AsyncIterable<Buffer>): Promise<string> {
-  const parts: Buffer[] = []
-  for await (const part of response) parts.push(part)
-  return Buffer.concat(parts).toString()
 }

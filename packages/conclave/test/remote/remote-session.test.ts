@@ -2,12 +2,12 @@
 import { CoordinationError } from '@conclave/core'
 import {
   readCreateRequest,
-  readGetDataRequest,
   readMultiRequest,
+  readWatchedPathRequest,
   wireErrors,
   writeMultiResponse,
-  xids,
   writeStat,
+  xids,
 } from '@conclave/zookeeper'
 import { describe, expect, test } from 'vitest'
 import { leaseOf } from '../../../zookeeper/test/client/scripted-servers.ts'
@@ -274,7 +274,7 @@ describe('requests', () => {
     const world = new ScriptedWorld({ chroot: '/app' })
     const { session } = world
     const read = session.get('/')
-    expect(readGetDataRequest(world.take()[0]!.body).path).toBe('/app')
+    expect(readWatchedPathRequest(world.take()[0]!.body).path).toBe('/app')
     world.replyData(1, 5, 'x')
     await read
     const created = session.create('/n-', 'x', { sequential: true })

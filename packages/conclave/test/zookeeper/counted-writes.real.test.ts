@@ -8,7 +8,7 @@ import {
   readCreateResponse,
   wireErrors,
   writeCreateRequest,
-  writeGetDataRequest,
+  writeWatchedPathRequest,
   type ConnectResponse,
   type JuteWriter,
 } from '@conclave/zookeeper'
@@ -49,7 +49,8 @@ function create(client: WireClient, number: number, dataBytes = 1): Promise<Repl
 
 /** Reads a znode with an xid that no write has. */
 function read(client: WireClient, path: string, xid: number): Promise<Reply> {
-  const write = (writer: JuteWriter): void => writeGetDataRequest(writer, { path, watch: false })
+  const write = (writer: JuteWriter): void =>
+    writeWatchedPathRequest(writer, { path, watch: false })
   return client.ask(opcodes.getData, write, xid)
 }
 

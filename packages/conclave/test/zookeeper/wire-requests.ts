@@ -3,11 +3,10 @@ import type { OpenOptions, Peer } from 'conclave'
 import {
   opcodes,
   writeCreateRequest,
-  writeDeleteRequest,
-  writeExistsRequest,
-  writeGetDataRequest,
+  writePathRequest,
   writeSetDataRequest,
-  writeSyncRequest,
+  writeVersionedPathRequest,
+  writeWatchedPathRequest,
   type CreateRequest,
   type WireAcl,
 } from '@conclave/zookeeper'
@@ -61,7 +60,7 @@ export function create(
 }
 
 export function get(client: WireClient, path: string, watch = false): Promise<Reply> {
-  return client.ask(opcodes.getData, (writer) => writeGetDataRequest(writer, { path, watch }))
+  return client.ask(opcodes.getData, (writer) => writeWatchedPathRequest(writer, { path, watch }))
 }
 
 export function set(
@@ -77,16 +76,18 @@ export function set(
 }
 
 export function remove(client: WireClient, path: string, version = -1): Promise<Reply> {
-  return client.ask(opcodes.delete, (writer) => writeDeleteRequest(writer, { path, version }))
+  return client.ask(opcodes.delete, (writer) =>
+    writeVersionedPathRequest(writer, { path, version }),
+  )
 }
 
 export function exists(client: WireClient, path: string, watch = false): Promise<Reply> {
-  return client.ask(opcodes.exists, (writer) => writeExistsRequest(writer, { path, watch }))
+  return client.ask(opcodes.exists, (writer) => writeWatchedPathRequest(writer, { path, watch }))
 }
 
 /** Resolves once all earlier requests are answered. */
 export function sync(client: WireClient): Promise<Reply> {
-  return client.ask(opcodes.sync, (writer) => writeSyncRequest(writer, { path: '/' }))
+  return client.ask(opcodes.sync, (writer) => writePathRequest(writer, { path: '/' }))
 }
 
 /** Sends a four-letter word and returns the answer. */

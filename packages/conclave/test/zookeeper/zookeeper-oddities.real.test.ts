@@ -5,12 +5,12 @@ import {
   wireErrors,
   writeAddWatchRequest,
   writeAuthRequest,
-  writeGetChildrenRequest,
   writeMultiReadRequest,
   writeMultiRequest,
   writeRemoveWatchesRequest,
-  writeSetWatches2Request,
   writeSetDataRequest,
+  writeSetWatches2Request,
+  writeWatchedPathRequest,
   xids,
   type CreateRequest,
   type MultiPart,
@@ -120,7 +120,7 @@ test('reads treat the empty path as the root, and watches do not', async () => {
   const { port } = await served()
   const { client } = await WireClient.open(port)
   const children = await client.ask(opcodes.getChildren, (writer) =>
-    writeGetChildrenRequest(writer, { path: '', watch: true }),
+    writeWatchedPathRequest(writer, { path: '', watch: true }),
   )
   await create(client, '/a')
   await sync(client)

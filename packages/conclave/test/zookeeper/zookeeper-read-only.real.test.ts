@@ -1,5 +1,5 @@
 /** Read-only sessions of ZooKeeper clients while the ensemble has no quorum. */
-import { opcodes, readGetDataResponse, wireErrors, writeSyncRequest } from '@conclave/zookeeper'
+import { opcodes, readGetDataResponse, wireErrors, writePathRequest } from '@conclave/zookeeper'
 import { expect, test, vi } from 'vitest'
 import { WireClient } from './wire-client.ts'
 import { create, exists, get, patience, set, textOf, word } from './wire-requests.ts'
@@ -38,7 +38,7 @@ test('without a quorum, read-only clients can read; with a new quorum, they must
     await set(client, '/a', 'y'),
     await create(client, '/b'),
     await create(again.client, '/b'),
-    await client.ask(opcodes.sync, (w) => writeSyncRequest(w, { path: '/' })),
+    await client.ask(opcodes.sync, (w) => writePathRequest(w, { path: '/' })),
   ]
   expect(refused.map(({ error }) => error)).toEqual(refused.map(() => wireErrors.notReadOnly))
   expect((await client.ping()).error).toBe(0)

@@ -12,11 +12,11 @@ import {
   readWhoAmIResponse,
   wireErrors,
   writeAuthRequest,
-  writeCheckRequest,
-  writeGetAclRequest,
-  writeGetChildrenRequest,
   writeMultiReadRequest,
   writeMultiRequest,
+  writePathRequest,
+  writeVersionedPathRequest,
+  writeWatchedPathRequest,
   xids,
 } from '@conclave/zookeeper'
 import { describe, expect, test } from 'vitest'
@@ -50,7 +50,7 @@ describe('requests', () => {
     const reading = readGetDataResponse((await get(client, '/a')).body)
     expect([textOf(reading.data), reading.stat.version]).toEqual(['from inside', 1])
     const names = await client.ask(opcodes.getChildren, (writer) =>
-      writeGetChildrenRequest(writer, { path: '/', watch: false }),
+      writeWatchedPathRequest(writer, { path: '/', watch: false }),
     )
     expect([...(readGetChildrenResponse(names.body) ?? [])].sort()).toEqual(['a', 'zookeeper'])
   })
@@ -63,7 +63,7 @@ describe('requests', () => {
     for (let index = 0; index < 20; index += 1) await session.create(`/group/${index}`, '')
     const list = async (opcode: number): Promise<readonly (string | null)[]> => {
       const { body } = await client.ask(opcode, (writer) =>
-        writeGetChildrenRequest(writer, { path: '/group', watch: false }),
+        writeWatchedPathRequest(writer, { path: '/group', watch: false }),
       )
       const names = readGetChildrenResponse(body) ?? []
       if (opcode === opcodes.getChildren2) {
@@ -269,7 +269,7 @@ describe('requests', () => {
     const { port } = await served()
     const { client } = await WireClient.open(port)
     const reply = await client.ask(opcode, (writer) =>
-      writeCheckRequest(writer, { path: '/', version: 0 }),
+      writeVersionedPathRequest(writer, { path: '/', version: 0 }),
     )
     await client.closed
 
@@ -291,7 +291,7 @@ describe('access', () => {
       { scheme: 'ip', user: '127.0.0.1' },
       { scheme: 'digest', user: 'u' },
     ])
-    const acl = await client.ask(opcodes.getAcl, (w) => writeGetAclRequest(w, { path: '/mine' }))
+    const acl = await client.ask(opcodes.getAcl, (w) => writePathRequest(w, { path: '/mine' }))
     expect(readGetAclResponse(acl.body).acl).toEqual([
       { permissions: 31, scheme: 'digest', id: 'u:Jq7wMyA/w2Vd5WIDAKdu4OIIFEQ=' },
     ])

@@ -18,9 +18,9 @@ import {
   readCreate2Response,
   writeCreateRequest,
   writeCreateTtlRequest,
-  writeDeleteRequest,
   writeSetAclRequest,
   writeSetDataRequest,
+  writeVersionedPathRequest,
   type CreateRequest,
 } from '../messages/writes.ts'
 import {
@@ -29,13 +29,9 @@ import {
   readGetChildren2Response,
   readGetChildrenResponse,
   readGetEphemeralsResponse,
-  writeExistsRequest,
-  writeGetAclRequest,
-  writeGetAllChildrenNumberRequest,
-  writeGetChildrenRequest,
-  writeGetDataRequest,
   writeGetEphemeralsRequest,
-  writeSyncRequest,
+  writePathRequest,
+  writeWatchedPathRequest,
 } from '../messages/reads.ts'
 import {
   readMultiReadResponse,
@@ -80,7 +76,7 @@ export function getRequest(path: string, watch = false): ClientRequest<ReadResul
   return {
     opcode: opcodes.getData,
     isWrite: false,
-    write: (writer) => writeGetDataRequest(writer, { path, watch }),
+    write: (writer) => writeWatchedPathRequest(writer, { path, watch }),
     read: readReading,
   }
 }
@@ -112,7 +108,7 @@ export function existsRequest(path: string, watch = false): ClientRequest<Stat> 
   return {
     opcode: opcodes.exists,
     isWrite: false,
-    write: (writer) => writeExistsRequest(writer, { path, watch }),
+    write: (writer) => writeWatchedPathRequest(writer, { path, watch }),
     read: (body) => statOfWire(readStat(body)),
   }
 }
@@ -122,7 +118,7 @@ export function childrenRequest(path: string): ClientRequest<string[]> {
   return {
     opcode: opcodes.getChildren,
     isWrite: false,
-    write: (writer) => writeGetChildrenRequest(writer, { path, watch: false }),
+    write: (writer) => writeWatchedPathRequest(writer, { path, watch: false }),
     read: (body) => texts(readGetChildrenResponse(body)),
   }
 }
@@ -136,7 +132,7 @@ export function watchedChildrenRequest(path: string): ClientRequest<{
   return {
     opcode: opcodes.getChildren2,
     isWrite: false,
-    write: (writer) => writeGetChildrenRequest(writer, { path, watch: true }),
+    write: (writer) => writeWatchedPathRequest(writer, { path, watch: true }),
     read(body) {
       const { names, stat } = readGetChildren2Response(body)
       return { names: texts(names), cversion: stat.cversion, czxid: Number(stat.czxid) }
@@ -150,7 +146,7 @@ export function aclRequest(
   return {
     opcode: opcodes.getAcl,
     isWrite: false,
-    write: (writer) => writeGetAclRequest(writer, { path }),
+    write: (writer) => writePathRequest(writer, { path }),
     read(body) {
       const { acl, stat } = readGetAclResponse(body)
       const entries = (acl ?? []).map(({ permissions, scheme, id }) => {
@@ -175,7 +171,7 @@ export function countRequest(path: string): ClientRequest<number> {
   return {
     opcode: opcodes.getAllChildrenNumber,
     isWrite: false,
-    write: (writer) => writeGetAllChildrenNumberRequest(writer, { path }),
+    write: (writer) => writePathRequest(writer, { path }),
     read: readGetAllChildrenNumberResponse,
   }
 }
@@ -185,7 +181,7 @@ export function syncRequest(): ClientRequest<Zxid> {
   return {
     opcode: opcodes.sync,
     isWrite: false,
-    write: (writer) => writeSyncRequest(writer, { path: '/' }),
+    write: (writer) => writePathRequest(writer, { path: '/' }),
     read: (_body, zxid) => zxid,
   }
 }
@@ -253,7 +249,7 @@ export function deleteRequest(path: string, version: number): ClientRequest<unde
   return {
     opcode: opcodes.delete,
     isWrite: true,
-    write: (writer) => writeDeleteRequest(writer, { path, version }),
+    write: (writer) => writeVersionedPathRequest(writer, { path, version }),
     read: () => undefined,
   }
 }

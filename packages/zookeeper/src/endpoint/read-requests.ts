@@ -31,12 +31,9 @@ import {
 } from '../messages/watches.ts'
 import { opcodes, wireErrors } from '../messages/headers.ts'
 import {
-  readExistsRequest,
-  readGetAclRequest,
-  readGetAllChildrenNumberRequest,
-  readGetChildrenRequest,
-  readGetDataRequest,
   readGetEphemeralsRequest,
+  readPathRequest,
+  readWatchedPathRequest,
   writeGetAclResponse,
   writeGetAllChildrenNumberResponse,
   writeGetDataResponse,
@@ -83,18 +80,18 @@ const noParts: readonly MultiReadPart[] = []
 export function readWireRead(opcode: number, reader: JuteReader): WireRead | undefined {
   switch (opcode) {
     case opcodes.getData:
-      return watching(opcode, readGetDataRequest(reader), 'data')
+      return watching(opcode, readWatchedPathRequest(reader), 'data')
     case opcodes.exists:
-      return watching(opcode, readExistsRequest(reader), 'data')
+      return watching(opcode, readWatchedPathRequest(reader), 'data')
     case opcodes.getChildren:
     case opcodes.getChildren2:
-      return watching(opcode, readGetChildrenRequest(reader), 'child')
+      return watching(opcode, readWatchedPathRequest(reader), 'child')
     case opcodes.addWatch:
       return addingWatch(readAddWatchRequest(reader))
     case opcodes.getAcl:
-      return plainRead(opcode, pathOf(readGetAclRequest(reader).path))
+      return plainRead(opcode, pathOf(readPathRequest(reader).path))
     case opcodes.getAllChildrenNumber:
-      return plainRead(opcode, pathOf(readGetAllChildrenNumberRequest(reader).path))
+      return plainRead(opcode, pathOf(readPathRequest(reader).path))
     case opcodes.getEphemerals:
       return plainRead(opcode, readGetEphemeralsRequest(reader).prefixPath ?? '')
     case opcodes.whoAmI:

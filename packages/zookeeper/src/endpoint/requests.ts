@@ -16,9 +16,9 @@ import type { JuteReader } from '../jute/reader.ts'
 import {
   readCreateRequest,
   readCreateTtlRequest,
-  readDeleteRequest,
   readReconfigRequest,
   readSetAclRequest,
+  readVersionedPathRequest,
 } from '../messages/writes.ts'
 import { opcodes, wireErrors, xids } from '../messages/headers.ts'
 import { readMultiRequest, type MultiPart } from '../messages/multi.ts'
@@ -30,7 +30,7 @@ import {
   type SetWatches2Request,
   type SetWatchesRequest,
 } from '../messages/watches.ts'
-import { readSyncRequest } from '../messages/reads.ts'
+import { readPathRequest } from '../messages/reads.ts'
 import { readLockBatch } from '../messages/locks.ts'
 import { readSaveRequest } from '../messages/saves.ts'
 import { handleAuth, handleSasl } from './authentication.ts'
@@ -168,7 +168,7 @@ function peerRequestOf(
     case opcodes.createTtl:
       return write(createOf(createOperationOf(opcode, readCreateTtlRequest(reader))))
     case opcodes.delete: {
-      const { path, version } = readDeleteRequest(reader)
+      const { path, version } = readVersionedPathRequest(reader)
       return write({ type: 'delete', path: pathOf(path), version, recursive: false })
     }
     case opcodes.setAcl:
@@ -180,7 +180,7 @@ function peerRequestOf(
     case opcodes.closeSession:
       return write({ type: 'close-session' })
     case opcodes.sync:
-      return { type: 'sync', path: readSyncRequest(reader).path }
+      return { type: 'sync', path: readPathRequest(reader).path }
     case opcodes.checkWatches:
     case opcodes.removeWatches:
       return watchesAsked(session, opcode === opcodes.removeWatches, reader)

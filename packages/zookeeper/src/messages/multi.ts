@@ -4,37 +4,31 @@ import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'
 import { opcodes } from './headers.ts'
 import {
-  readGetChildrenRequest,
   readGetChildrenResponse,
-  readGetDataRequest,
   readGetDataResponse,
-  writeGetChildrenRequest,
+  readWatchedPathRequest,
   writeGetChildrenResponse,
-  writeGetDataRequest,
   writeGetDataResponse,
-  type GetChildrenRequest,
-  type GetDataRequest,
+  writeWatchedPathRequest,
+  type WatchedPathRequest,
 } from './reads.ts'
 import {
-  readCheckRequest,
   readCreate2Response,
   readCreateRequest,
   readCreateResponse,
   readCreateTtlRequest,
-  readDeleteRequest,
   readSetDataRequest,
-  writeCheckRequest,
+  readVersionedPathRequest,
   writeCreate2Response,
   writeCreateRequest,
   writeCreateResponse,
   writeCreateTtlRequest,
-  writeDeleteRequest,
   writeSetDataRequest,
-  type CheckRequest,
+  writeVersionedPathRequest,
   type CreateRequest,
   type CreateTtlRequest,
-  type DeleteRequest,
   type SetDataRequest,
+  type VersionedPathRequest,
 } from './writes.ts'
 import { readStat, writeStat, type WireStat } from './znode-fields.ts'
 
@@ -92,9 +86,9 @@ export type MultiPart =
       readonly request: CreateRequest
     }
   | { readonly opcode: typeof opcodes.createTtl; readonly request: CreateTtlRequest }
-  | { readonly opcode: typeof opcodes.delete; readonly request: DeleteRequest }
+  | { readonly opcode: typeof opcodes.delete; readonly request: VersionedPathRequest }
   | { readonly opcode: typeof opcodes.setData; readonly request: SetDataRequest }
-  | { readonly opcode: typeof opcodes.check; readonly request: CheckRequest }
+  | { readonly opcode: typeof opcodes.check; readonly request: VersionedPathRequest }
 
 export function writeMultiRequest(writer: JuteWriter, parts: readonly MultiPart[]): void {
   let dataBytes = 0
@@ -112,13 +106,13 @@ export function writeMultiRequest(writer: JuteWriter, parts: readonly MultiPart[
         writeCreateTtlRequest(writer, part.request)
         break
       case opcodes.delete:
-        writeDeleteRequest(writer, part.request)
+        writeVersionedPathRequest(writer, part.request)
         break
       case opcodes.setData:
         writeSetDataRequest(writer, part.request)
         break
       case opcodes.check:
-        writeCheckRequest(writer, part.request)
+        writeVersionedPathRequest(writer, part.request)
     }
   }
   writeMultiEnd(writer)
@@ -145,11 +139,11 @@ function readPart(reader: JuteReader, opcode: number): MultiPart {
     case opcodes.createTtl:
       return { opcode, request: readCreateTtlRequest(reader) }
     case opcodes.delete:
-      return { opcode, request: readDeleteRequest(reader) }
+      return { opcode, request: readVersionedPathRequest(reader) }
     case opcodes.setData:
       return { opcode, request: readSetDataRequest(reader) }
     case opcodes.check:
-      return { opcode, request: readCheckRequest(reader) }
+      return { opcode, request: readVersionedPathRequest(reader) }
     default:
       throw unexpectedPart('multi', opcode)
   }
@@ -229,14 +223,14 @@ function readResult(reader: JuteReader, opcode: number): MultiResult {
 //              error: int error, which its header has too
 
 export type MultiReadPart =
-  | { readonly opcode: typeof opcodes.getData; readonly request: GetDataRequest }
-  | { readonly opcode: typeof opcodes.getChildren; readonly request: GetChildrenRequest }
+  | { readonly opcode: typeof opcodes.getData; readonly request: WatchedPathRequest }
+  | { readonly opcode: typeof opcodes.getChildren; readonly request: WatchedPathRequest }
 
 export function writeMultiReadRequest(writer: JuteWriter, parts: readonly MultiReadPart[]): void {
   for (const part of parts) {
     writeMultiHeader(writer, part.opcode)
-    if (part.opcode === opcodes.getData) writeGetDataRequest(writer, part.request)
-    else writeGetChildrenRequest(writer, part.request)
+    if (part.opcode === opcodes.getData) writeWatchedPathRequest(writer, part.request)
+    else writeWatchedPathRequest(writer, part.request)
   }
   writeMultiEnd(writer)
 }
@@ -248,9 +242,9 @@ export function readMultiReadRequest(reader: JuteReader): readonly MultiReadPart
     opcode !== undefined;
     opcode = readMultiHeader(reader)
   ) {
-    if (opcode === opcodes.getData) parts.push({ opcode, request: readGetDataRequest(reader) })
+    if (opcode === opcodes.getData) parts.push({ opcode, request: readWatchedPathRequest(reader) })
     else if (opcode === opcodes.getChildren) {
-      parts.push({ opcode, request: readGetChildrenRequest(reader) })
+      parts.push({ opcode, request: readWatchedPathRequest(reader) })
     } else throw unexpectedPart('multiRead', opcode)
   }
   return parts

@@ -15,17 +15,18 @@ import {
 //   request    ustring path | bool watch
 //   response   Stat
 
-export interface ExistsRequest {
+/** Also the request of `getData` and `getChildren`. */
+export interface WatchedPathRequest {
   readonly path: string | null
   readonly watch: boolean
 }
 
-export function writeExistsRequest(writer: JuteWriter, request: ExistsRequest): void {
+export function writeWatchedPathRequest(writer: JuteWriter, request: WatchedPathRequest): void {
   writer.string(request.path)
   writer.bool(request.watch)
 }
 
-export function readExistsRequest(reader: JuteReader): ExistsRequest {
+export function readWatchedPathRequest(reader: JuteReader): WatchedPathRequest {
   return { path: reader.string(), watch: reader.bool() }
 }
 
@@ -35,20 +36,6 @@ export function readExistsRequest(reader: JuteReader): ExistsRequest {
 //   response   buffer data | Stat
 //
 // `reconfig` has the same response, with the new configuration as text.
-
-export interface GetDataRequest {
-  readonly path: string | null
-  readonly watch: boolean
-}
-
-export function writeGetDataRequest(writer: JuteWriter, request: GetDataRequest): void {
-  writer.string(request.path)
-  writer.bool(request.watch)
-}
-
-export function readGetDataRequest(reader: JuteReader): GetDataRequest {
-  return { path: reader.string(), watch: reader.bool() }
-}
 
 export interface GetDataResponse {
   readonly data: Uint8Array | null
@@ -74,20 +61,6 @@ export function readGetDataResponse(reader: JuteReader): GetDataResponse {
 //   request    ustring path | bool watch
 //   response   getChildren: vector<ustring> names
 //              getChildren2: vector<ustring> names | Stat
-
-export interface GetChildrenRequest {
-  readonly path: string | null
-  readonly watch: boolean
-}
-
-export function writeGetChildrenRequest(writer: JuteWriter, request: GetChildrenRequest): void {
-  writer.string(request.path)
-  writer.bool(request.watch)
-}
-
-export function readGetChildrenRequest(reader: JuteReader): GetChildrenRequest {
-  return { path: reader.string(), watch: reader.bool() }
-}
 
 export function writeGetChildrenResponse(writer: JuteWriter, names: readonly string[]): void {
   writer.strings(names)
@@ -120,15 +93,16 @@ export function readGetChildren2Response(reader: JuteReader): GetChildren2Respon
 //   request    ustring path
 //   response   vector<ACL> acl | Stat
 
-export interface GetAclRequest {
+/** Also the request of `getAllChildrenNumber` and `sync`. */
+export interface PathRequest {
   readonly path: string | null
 }
 
-export function writeGetAclRequest(writer: JuteWriter, request: GetAclRequest): void {
+export function writePathRequest(writer: JuteWriter, request: PathRequest): void {
   writer.string(request.path)
 }
 
-export function readGetAclRequest(reader: JuteReader): GetAclRequest {
+export function readPathRequest(reader: JuteReader): PathRequest {
   return { path: reader.string() }
 }
 
@@ -150,21 +124,6 @@ export function readGetAclResponse(reader: JuteReader): GetAclResponse {
 //
 //   request    ustring path
 //   response   int count
-
-export interface GetAllChildrenNumberRequest {
-  readonly path: string | null
-}
-
-export function writeGetAllChildrenNumberRequest(
-  writer: JuteWriter,
-  request: GetAllChildrenNumberRequest,
-): void {
-  writer.string(request.path)
-}
-
-export function readGetAllChildrenNumberRequest(reader: JuteReader): GetAllChildrenNumberRequest {
-  return { path: reader.string() }
-}
 
 export function writeGetAllChildrenNumberResponse(writer: JuteWriter, count: number): void {
   writer.int(count)
@@ -203,18 +162,6 @@ export function readGetEphemeralsResponse(reader: JuteReader): readonly (string 
 //
 //   request    ustring path
 //   response   ustring path
-
-export interface SyncRequest {
-  readonly path: string | null
-}
-
-export function writeSyncRequest(writer: JuteWriter, request: SyncRequest): void {
-  writer.string(request.path)
-}
-
-export function readSyncRequest(reader: JuteReader): SyncRequest {
-  return { path: reader.string() }
-}
 
 export function writeSyncResponse(writer: JuteWriter, path: string | null): void {
   writer.string(path)

@@ -102,17 +102,18 @@ export function readCreate2Response(reader: JuteReader): Create2Response {
 //
 // Clients cannot send `deleteContainer`, which ZooKeeper's leader uses to delete empty containers.
 
-export interface DeleteRequest {
+/** Also the request of `check`. */
+export interface VersionedPathRequest {
   readonly path: string | null
   readonly version: number
 }
 
-export function writeDeleteRequest(writer: JuteWriter, request: DeleteRequest): void {
+export function writeVersionedPathRequest(writer: JuteWriter, request: VersionedPathRequest): void {
   writer.string(request.path)
   writer.int(request.version)
 }
 
-export function readDeleteRequest(reader: JuteReader): DeleteRequest {
+export function readVersionedPathRequest(reader: JuteReader): VersionedPathRequest {
   return { path: reader.string(), version: reader.int() }
 }
 
@@ -162,20 +163,6 @@ export function readSetAclRequest(reader: JuteReader): SetAclRequest {
 //
 //   request    ustring path | int version (-1: any)
 //   response   nothing
-
-export interface CheckRequest {
-  readonly path: string | null
-  readonly version: number
-}
-
-export function writeCheckRequest(writer: JuteWriter, request: CheckRequest): void {
-  writer.string(request.path)
-  writer.int(request.version)
-}
-
-export function readCheckRequest(reader: JuteReader): CheckRequest {
-  return { path: reader.string(), version: reader.int() }
-}
 
 // Changes the members of the ensemble: by lists of joining and leaving members, or by a complete list.
 //
