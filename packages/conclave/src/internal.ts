@@ -11,7 +11,6 @@ export {
   openQueue,
   queueConditions,
   troubledFirst,
-  type JobCondition,
 } from '@conclave/recipes'
 export { fourLetterWords, parseServer, type ServerLine } from '@conclave/zookeeper'
 export { checkMailbox } from './admin/backup/check-mailbox.ts'

@@ -54,7 +54,7 @@ export {
 export { epochMsOf, isPointInTime, type PointInTime } from './points-in-time.ts'
 export { editDistance } from './edit-distance.ts'
 export { freeBuffer } from './free-buffer.ts'
-export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
+export { MessagePackReader } from './message-pack-reader.ts'
 export {
   beginCall,
   forgetTimer,

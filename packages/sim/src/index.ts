@@ -4,10 +4,9 @@
  */
 export { hash, Random, streamNames, type StreamName } from './kernel/prng.ts'
 export { millisecondUs, Scheduler, secondUs, type Microseconds } from './kernel/scheduler.ts'
-export { checkBlackBox, type BlackBoxOptions, type BlackBoxReport } from './histories/black-box.ts'
+export { checkBlackBox, type BlackBoxReport } from './histories/black-box.ts'
 export {
   isWrite,
-  parseHistory,
   returnOf,
   stepsOf,
   textOfData,

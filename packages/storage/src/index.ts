@@ -1,5 +1,5 @@
 /** The exports of the storage package: write-ahead log, snapshots, data directories and backups. */
-export { Archive, type Compression } from './archive/archive.ts'
+export { Archive } from './archive/archive.ts'
 export { batchesOf, getBatch } from './archive/batches.ts'
 export { isOvertaken, maxClockSkewMs, nextStarts, planStart } from './archive/chain-history.ts'
 export { runsUpTo, type StoredChain } from './archive/chain-objects.ts'
@@ -14,19 +14,13 @@ export {
   TransientError,
   type ObjectStore,
   type StoredObject,
-  type VersionedObject,
 } from './archive/object-store.ts'
-export { packBackup, type BackupHeader } from './backup/backup-file.ts'
+export { packBackup } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
 export { beginEpoch, replicaOfBackup } from './backup/loaded-backup.ts'
 export { backupOfReplica, backupOfZnodes } from './backup/made-backup.ts'
 export { epochsSkipped } from './backup/epochs-skipped.ts'
-export {
-  maxRestoreAttempt,
-  restoreStore,
-  type RestoredStore,
-  type RestoredStoreOptions,
-} from './backup/restored-store.ts'
+export { maxRestoreAttempt, restoreStore } from './backup/restored-store.ts'
 export { seedStore } from './backup/seed-store.ts'
 export { endSessions, fillStore, type SeedOfStore } from './backup/restored-store.ts'
 export {
@@ -56,11 +50,10 @@ export {
   type LogFile,
 } from './files/files.ts'
 export { freeBytesOf } from './files/free-space.ts'
-export type { Log, LogListener, RecoveredLog } from './wal/log.ts'
+export type { Log, LogListener } from './wal/log.ts'
 export { prepareLogThread } from './wal/log-thread.ts'
-export { MemoryLog } from './memory/memory-log.ts'
 export { MemorySnapshot } from './memory/memory-snapshot.ts'
-export { MemoryStore, type MemoryStoreOptions } from './memory/memory-store.ts'
+export { MemoryStore } from './memory/memory-store.ts'
 export { loadLevel } from './files/native-addon.ts'
 export { serveReader } from './snapshot/reader-program.ts'
 export { pageCodec } from './codec/page-codec.ts'
@@ -79,7 +72,6 @@ export {
   type LockedDirectory,
   type Store,
   type StoredIdentity,
-  type StoreOptions,
 } from './store/store.ts'
 export { defaultLogLimits, type LogLimits } from './wal/write-ahead-log.ts'
 export type { ReaderThreads } from './snapshot/thread-reader.ts'

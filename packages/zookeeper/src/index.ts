@@ -4,13 +4,12 @@
  */
 export { FrameSplitter } from './jute/frame-splitter.ts'
 export { type Long, longOf } from './jute/long.ts'
-export { MalformedError, type MalformedReason } from './jute/malformed-error.ts'
+export { MalformedError } from './jute/malformed-error.ts'
 export { JuteReader } from './jute/reader.ts'
 export { JuteWriter } from './jute/writer.ts'
 export {
   readAcl,
   readStat,
-  statBytes,
   writeAcl,
   writeStat,
   type WireAcl,
@@ -19,7 +18,6 @@ export {
 } from './messages/znode-fields.ts'
 export {
   addWatchModes,
-  connectedState,
   eventTypes,
   readAddWatchRequest,
   readAddWatchResponse,
@@ -34,10 +32,6 @@ export {
   writeSetWatches2Request,
   writeSetWatchesRequest,
   writeWatcherEvent,
-  type AddWatchRequest,
-  type RemoveWatchesRequest,
-  type SetWatches2Request,
-  type SetWatchesRequest,
   type WatcherEvent,
 } from './messages/watches.ts'
 export {
@@ -51,10 +45,8 @@ export {
   writeConnectRequest,
   writeConnectResponse,
   writeSaslToken,
-  type AuthRequest,
   type ConnectRequest,
   type ConnectResponse,
-  type SaslToken,
 } from './messages/connect.ts'
 export {
   createFlags,
@@ -74,13 +66,8 @@ export {
   writeSetAclRequest,
   writeSetDataRequest,
   writeVersionedPathRequest,
-  type Create2Response,
   type CreateRequest,
-  type CreateTtlRequest,
   type ReconfigRequest,
-  type SetAclRequest,
-  type SetDataRequest,
-  type VersionedPathRequest,
 } from './messages/writes.ts'
 export {
   opcodeName,
@@ -94,12 +81,8 @@ export {
   writeReplyHeader,
   writeRequestHeader,
   xids,
-  type Opcode,
-  type OpcodeName,
   type ReplyHeader,
   type RequestHeader,
-  type WireError,
-  type WireErrorName,
 } from './messages/headers.ts'
 export {
   readGetAclResponse,
@@ -124,13 +107,6 @@ export {
   writeSyncResponse,
   writeWatchedPathRequest,
   writeWhoAmIResponse,
-  type ClientInfo,
-  type GetAclResponse,
-  type GetChildren2Response,
-  type GetDataResponse,
-  type GetEphemeralsRequest,
-  type PathRequest,
-  type WatchedPathRequest,
 } from './messages/reads.ts'
 export {
   readMultiReadRequest,
@@ -142,14 +118,11 @@ export {
   writeMultiRequest,
   writeMultiResponse,
   type MultiPart,
-  type MultiReadPart,
-  type MultiReadResult,
-  type MultiResult,
 } from './messages/multi.ts'
-export { parseServer, parseServerLine, type ServerLine } from './server-line.ts'
-export { clientServer, distinguishedName, type ListenPlace } from './endpoint/client-listener.ts'
+export { parseServer, type ServerLine } from './server-line.ts'
+export { clientServer, type ListenPlace } from './endpoint/client-listener.ts'
 export { digestIdentity } from './endpoint/digest-identity.ts'
-export { openEndpoint, type Endpoint, type EndpointOptions } from './endpoint/endpoint.ts'
+export { openEndpoint, type Endpoint } from './endpoint/endpoint.ts'
 export type {
   ClientAccess,
   ClientEvent,
@@ -161,22 +134,17 @@ export type {
   SessionAsker,
 } from './endpoint/host/endpoint-host.ts'
 export { defaultEndpointLimits, type EndpointLimits } from './endpoint/endpoint-limits.ts'
-export {
-  adminCommands,
-  answerCommand,
-  type EnsembleView,
-  isWritingCommand,
-} from './endpoint/words/admin-commands.ts'
+export { adminCommands, answerCommand, isWritingCommand } from './endpoint/words/admin-commands.ts'
 export type { EndpointSettings, EndpointView } from './endpoint/words/endpoint-view.ts'
-export { fourLetterWords, type FourLetterWord } from './endpoint/words/four-letter-words.ts'
+export { fourLetterWords } from './endpoint/words/four-letter-words.ts'
 export type { Watcher, ZnodeEvent } from './client/armed-watches.ts'
-export type { Credentials, CredentialsReceiver } from './client/authentications.ts'
+export type { Credentials } from './client/authentications.ts'
 export { Chroot } from './client/chroot.ts'
 export { authenticationRequired, Client } from './client/client.ts'
-export type { ClientListener, SessionEnding } from './client/client-options.ts'
+export type { SessionEnding } from './client/client-options.ts'
 export { type Answer, ClientCall, type NoAnswer } from './client/client-call.ts'
 export { type ClientLimits, defaultClientLimits } from './client/client-limits.ts'
-export { sessionIdText, statOfWire } from './client/readings.ts'
+export { sessionIdText } from './client/readings.ts'
 export {
   aclRequest,
   childrenRequest,
@@ -199,14 +167,7 @@ export {
   syncForReadRequest,
   syncRequest,
 } from './client/requests.ts'
-export {
-  type FoundServer,
-  type LocalServer,
-  type ServerFinder,
-  type Server,
-  ServerList,
-  type ServerAddress,
-} from './client/server-list.ts'
+export type { FoundServer, ServerFinder, Server, ServerAddress } from './client/server-list.ts'
 export { socketDial } from './client/sockets.ts'
 export type { Dial, Wire, WireListener } from './client/wire.ts'
 export { SaslLogin, SaslUsers } from './sasl/digest-md5.ts'

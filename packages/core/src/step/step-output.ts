@@ -27,11 +27,6 @@ export class StepOutput {
     return this.#lastSeq
   }
 
-  /** The `seq` of the last append so far. */
-  get lastSeq(): number {
-    return this.#lastSeq
-  }
-
   send(to: PeerId, message: Message): void {
     if (this.#dismissed.has(to)) return
     const messages = this.#sends.get(to)

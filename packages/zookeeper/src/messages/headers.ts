@@ -192,7 +192,6 @@ export const wireErrors = {
 } as const
 
 export type WireErrorName = keyof typeof wireErrors
-export type WireError = (typeof wireErrors)[WireErrorName]
 
 const errorNames = new Map<number, WireErrorName>(
   Object.entries(wireErrors).map(([name, code]) => [code, name as WireErrorName]),
