@@ -82,8 +82,6 @@ function writeRecord(writer: JuteWriter, record: Record, seen: bigint): void {
       writeCreateTtlRequest(writer, { ...record, data: bytesOf(record.data) })
       return
     case 'delete':
-      writeVersionedPathRequest(writer, record)
-      return
     case 'check':
       writeVersionedPathRequest(writer, record)
       return
@@ -126,26 +124,18 @@ function writeMultiHeader(writer: JuteWriter, opcode: number, done: boolean): vo
 function writeReading(writer: JuteWriter, record: Record, seen: bigint): void {
   switch (record.op) {
     case 'exists':
-      writeWatchedPathRequest(writer, record)
-      return
     case 'getData':
-      writeWatchedPathRequest(writer, record)
-      return
     case 'getChildren':
     case 'getChildren2':
       writeWatchedPathRequest(writer, record)
       return
     case 'getAcl':
-      writePathRequest(writer, record)
-      return
+    case 'getAllChildrenNumber':
     case 'sync':
       writePathRequest(writer, record)
       return
     case 'getEphemerals':
       writeGetEphemeralsRequest(writer, { prefixPath: record.path })
-      return
-    case 'getAllChildrenNumber':
-      writePathRequest(writer, record)
       return
     case 'checkWatches':
     case 'removeWatches':

@@ -80,7 +80,6 @@ const noParts: readonly MultiReadPart[] = []
 export function readWireRead(opcode: number, reader: JuteReader): WireRead | undefined {
   switch (opcode) {
     case opcodes.getData:
-      return watching(opcode, readWatchedPathRequest(reader), 'data')
     case opcodes.exists:
       return watching(opcode, readWatchedPathRequest(reader), 'data')
     case opcodes.getChildren:
@@ -89,7 +88,6 @@ export function readWireRead(opcode: number, reader: JuteReader): WireRead | und
     case opcodes.addWatch:
       return addingWatch(readAddWatchRequest(reader))
     case opcodes.getAcl:
-      return plainRead(opcode, pathOf(readPathRequest(reader).path))
     case opcodes.getAllChildrenNumber:
       return plainRead(opcode, pathOf(readPathRequest(reader).path))
     case opcodes.getEphemerals:

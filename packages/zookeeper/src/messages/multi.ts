@@ -105,12 +105,10 @@ export function writeMultiRequest(writer: JuteWriter, parts: readonly MultiPart[
       case opcodes.createTtl:
         writeCreateTtlRequest(writer, part.request)
         break
-      case opcodes.delete:
-        writeVersionedPathRequest(writer, part.request)
-        break
       case opcodes.setData:
         writeSetDataRequest(writer, part.request)
         break
+      case opcodes.delete:
       case opcodes.check:
         writeVersionedPathRequest(writer, part.request)
     }
@@ -138,10 +136,9 @@ function readPart(reader: JuteReader, opcode: number): MultiPart {
       return { opcode, request: readCreateRequest(reader) }
     case opcodes.createTtl:
       return { opcode, request: readCreateTtlRequest(reader) }
-    case opcodes.delete:
-      return { opcode, request: readVersionedPathRequest(reader) }
     case opcodes.setData:
       return { opcode, request: readSetDataRequest(reader) }
+    case opcodes.delete:
     case opcodes.check:
       return { opcode, request: readVersionedPathRequest(reader) }
     default:
@@ -222,15 +219,15 @@ function readResult(reader: JuteReader, opcode: number): MultiResult {
 //   result     getData: buffer data, Stat | getChildren: vector<ustring> names |
 //              error: int error, which its header has too
 
-export type MultiReadPart =
-  | { readonly opcode: typeof opcodes.getData; readonly request: WatchedPathRequest }
-  | { readonly opcode: typeof opcodes.getChildren; readonly request: WatchedPathRequest }
+export interface MultiReadPart {
+  readonly opcode: typeof opcodes.getData | typeof opcodes.getChildren
+  readonly request: WatchedPathRequest
+}
 
 export function writeMultiReadRequest(writer: JuteWriter, parts: readonly MultiReadPart[]): void {
   for (const part of parts) {
     writeMultiHeader(writer, part.opcode)
-    if (part.opcode === opcodes.getData) writeWatchedPathRequest(writer, part.request)
-    else writeWatchedPathRequest(writer, part.request)
+    writeWatchedPathRequest(writer, part.request)
   }
   writeMultiEnd(writer)
 }
@@ -242,10 +239,9 @@ export function readMultiReadRequest(reader: JuteReader): readonly MultiReadPart
     opcode !== undefined;
     opcode = readMultiHeader(reader)
   ) {
-    if (opcode === opcodes.getData) parts.push({ opcode, request: readWatchedPathRequest(reader) })
-    else if (opcode === opcodes.getChildren) {
-      parts.push({ opcode, request: readWatchedPathRequest(reader) })
-    } else throw unexpectedPart('multiRead', opcode)
+    if (opcode !== opcodes.getData && opcode !== opcodes.getChildren)
+      throw unexpectedPart('multiRead', opcode)
+    parts.push({ opcode, request: readWatchedPathRequest(reader) })
   }
   return parts
 }
