@@ -198,13 +198,13 @@ export const sharedDataSamples = {
     since: '0.3.0',
     async write({ join }) {
       const limiter = (await join()).limiter('logins', rate)
-      await limiter.take('ada', { cost: 3 })
-      await limiter.take('eve', { cost: 10 })
+      await limiter.take('ada', { cost: 3, ...patient })
+      await limiter.take('eve', { cost: 10, ...patient })
     },
     async check({ join }) {
       const limiter = (await join()).limiter('logins', rate)
-      assert.equal((await limiter.take('ada')).remaining, 6)
-      assert.equal((await limiter.take('eve')).isAllowed, false)
+      assert.equal((await limiter.take('ada', patient)).remaining, 6)
+      assert.equal((await limiter.take('eve', patient)).isAllowed, false)
     },
   }),
 
