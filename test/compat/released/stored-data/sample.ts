@@ -52,6 +52,8 @@ export const beyondJson = {
 }
 
 export const dayMs = 86_400_000
+/** A limiter gives up after 4 s by default, which the samples beside it can take on a busy machine. */
+export const patient = { timeoutMs: 60_000 }
 
 /** Returns the first result other than `undefined`. program.ts ends a sample that waits for ever. */
 export async function eventually<T>(

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Session } from 'conclave'
 import { isAtLeast } from '../../../support/releases.ts'
-import { beyondJson, dayMs, eventually, json, sample } from './sample.ts'
+import { beyondJson, dayMs, eventually, json, patient, sample } from './sample.ts'
 
 /** What maps and topics keep, beyond JSON. */
 const messages = [
@@ -18,8 +18,6 @@ const keys = ['plain', 'a/b%2F.', 'Grüße 😀', 'ada:1', 'ada:2', '..', 'long'
 const bytes = [0, 128, 255]
 /** Needs several znodes. */
 const routes = Array.from({ length: 100_000 }, (_, at) => `route ü ${at}`)
-/** A limiter gives up after 4 s by default, which the samples beside it can take on a busy machine. */
-const patient = { timeoutMs: 60_000 }
 const rate = { limit: 10, perMs: 30 * dayMs }
 
 /** Their takes fill more than the 2 MiB of messages after which a limiter stores a checkpoint. */

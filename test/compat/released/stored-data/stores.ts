@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { promisify } from 'node:util'
 import type { App } from 'conclave/recipes'
 import { storedText } from '../../../support/stored-text.ts'
-import { dayMs, json, sample, type Sample } from './sample.ts'
+import { dayMs, json, patient, sample, type Sample } from './sample.ts'
 
 const sessionData = { cookie: { originalMaxAge: null }, user: json }
 const windowMs = 30 * dayMs
@@ -32,7 +32,7 @@ async function sessionStoresOf(app: App, name: string, options: object) {
 /** Counts one hit of the key in the store of each framework, and returns their totals. */
 async function hit(app: App, name: string, given: object, key: string): Promise<unknown[]> {
   const stores = await import('conclave/stores')
-  const options = { ...given, exact: true }
+  const options = { ...given, ...patient, exact: true }
   const express = stores.expressRateLimitStore(app, `express ${name}`, options)
   express.init({ limit: 9, windowMs })
   const FastifyStore = stores.fastifyRateLimitStore(app, `fastify ${name}`, options)
