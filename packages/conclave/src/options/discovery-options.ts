@@ -104,7 +104,7 @@ const settingKeys = [...textKeys, 'voters', 'bootstrap', 'volumes', 'replaceAfte
 export const registryKeys = [...settingKeys, 'port']
 const defaultReplaceAfterMs = 15_000
 const waysOn =
-  'without shared storage, each replica must come back with its directory. Either give each one a volume, and set volumes=true, or make shared storage the ensemble, such as \'postgres://host/shop\'. To keep the data of a running service, first follow "Discovery without volumes" in docs/production/upgrading.md'
+  'without shared storage, each replica must come back with its directory. Either give each one a volume, and set volumes=true, or make shared storage the ensemble, such as \'postgres://host/shop\'. To keep the data of a running service, first follow "From 0.12.0 or earlier" in docs/production/upgrading.md'
 const forms =
   "'dns://name:7000', 'srv://name' or 'a:7000,b:7000,c:7000', or a bucket such as 's3://bucket/shop', or a database such as 'postgres://host/shop'"
 

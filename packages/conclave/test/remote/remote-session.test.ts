@@ -1,5 +1,6 @@
 /** A session over the wire against a scripted server: outcomes, states, limits and requests. */
 import { CoordinationError } from '@conclave/core'
+import { protocolVersion } from '@conclave/core/internal'
 import {
   readCreateRequest,
   readMultiRequest,
@@ -10,7 +11,6 @@ import {
   xids,
 } from '@conclave/zookeeper'
 import { describe, expect, test } from 'vitest'
-import { leaseOf } from '../../../zookeeper/test/client/scripted-servers.ts'
 import { rejectionOf } from '../local/scripted-host.ts'
 import { ScriptedWorld, settle, timeoutMs } from './scripted-world.ts'
 
@@ -102,7 +102,11 @@ describe('states', () => {
     world.greet()
     world.pass(350)
     expect(session.state).toBe('suspended')
-    world.reply(xids.leasePing, 1, 0, leaseOf(8_000))
+    world.reply(xids.leasePing, 1, 0, (writer) => {
+      writer.int(8_000)
+      writer.string(null)
+      writer.int(protocolVersion)
+    })
     world.pass(350)
     await settle()
 

@@ -37,7 +37,7 @@ export const temporalSamples = {
       const found = [
         await app.map('temporal').get('all'),
         (await app.queue('temporal').get('all'))?.data,
-        await app.once('temporal', () => assert.fail('it runs again')),
+        await app.once('temporal', (): unknown => assert.fail('it runs again')),
       ]
       for (const list of found) assert.deepEqual(described(list), described(values))
     },
