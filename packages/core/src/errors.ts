@@ -100,6 +100,8 @@ export const errorCodes = {
   LOCK_LOST: kind(unknown, false),
   /** A job of a queue has failed, and has no attempt left. */
   JOB_FAILED: kind(unknown, false),
+  /** A job of a queue was cancelled. */
+  CANCELLED: kind(unknown, false),
   /** The application has closed the peer. */
   PEER_CLOSED: kind(either, false),
   /** The peer stopped itself. `cause` says why. */

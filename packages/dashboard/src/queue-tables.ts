@@ -6,7 +6,12 @@ import { jobListHref } from './links.ts'
 import { cell, html, moment, named, type Content, type Markup } from './markup.ts'
 import { counted, errorText, number } from './words.ts'
 
-const stepWords = { step: 'at step', sleep: 'sleeps in', waitFor: 'waits for signal' }
+const stepWords = {
+  step: 'at step',
+  sleep: 'sleeps in',
+  waitFor: 'waits for signal',
+  run: 'waits for the children of',
+}
 const tones = { failed: 'bad', waiting: '', running: 'busy', delayed: 'warning', done: 'good' }
 
 export function errorTable(
@@ -86,7 +91,7 @@ function times({ state, step, addedAt, dueAt, startedAt, endedAt }: ListedJob): 
       <dd>${moment(time.getTime(), 'seconds')}</dd>`
   return html`<dl class="times">
     ${line('added', addedAt)}
-    ${state === 'delayed' && line(step?.type === 'waitFor' ? 'times out' : 'due', dueAt)}
+    ${state === 'delayed' && step?.type !== 'run' && line(step?.type === 'waitFor' ? 'times out' : 'due', dueAt)}
     ${line('started', startedAt)} ${line('ended', endedAt)}
   </dl>`
 }
@@ -94,7 +99,7 @@ function times({ state, step, addedAt, dueAt, startedAt, endedAt }: ListedJob): 
 function jobButtons({ id, state, step, addedAt }: ListedJob, znode: string): Markup {
   // As JSON, because a browser changes the line breaks and NULs of a field.
   const fields = { znode, id: JSON.stringify(id), state, added: String(addedAt.getTime()) }
-  const delayed = step?.type === 'waitFor' ? undefined : 'Run now'
+  const delayed = step?.type === 'waitFor' || step?.type === 'run' ? undefined : 'Run now'
   const retry = { failed: 'Retry', delayed }[state as string]
   const question = `Remove the ${state} job ${named(id)}? It is deleted for good, with its data.`
   return html`${retry !== undefined && actionButton(retry, 'retryJob', fields, { look: 'quiet' })}

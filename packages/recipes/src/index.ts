@@ -179,4 +179,17 @@ export type {
   WorkerOptions,
   SqlMethod,
   SqlTransaction,
+  AnySignals,
+  ChildQueue,
+  DurableCalls,
+  SignalOptions,
+  StepOptions,
+  TypedWaitFor,
 } from './queue/types.ts'
+export type {
+  NeverStored,
+  RefusedPartOf,
+  Storable,
+  Stored,
+  StoredAsIs,
+} from './support/encoding/stored-types.ts'

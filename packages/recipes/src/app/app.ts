@@ -44,7 +44,7 @@ import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
 import { QueueLinks } from '../queue/calls/queue-link.ts'
 import type { OutboxDatabase } from '../queue/outbox/outbox-table.ts'
-import type { QueueDefaults, QueueLimits } from '../queue/types.ts'
+import type { AnySignals, QueueDefaults, QueueLimits } from '../queue/types.ts'
 import { link, orAborted } from '../support/abort-signals.ts'
 import { attempt } from '../support/ownership/attempt.ts'
 import type { Clock } from '../support/clock.ts'
@@ -753,10 +753,10 @@ export class App<Peer = any> implements AsyncDisposable {
    * it: `await app.queue('mails').add(mail)`, and `app.queue('mails').work(({ data }) => send(data))`. Throws
    * `BAD_OPTION` if this app has used the name with other values.
    */
-  queue<Data = unknown, Result = unknown>(
+  queue<Data = unknown, Result = unknown, Signals = AnySignals>(
     name: string,
     options?: QueueLimits & QueueDefaults,
-  ): Queue<Data, Result> {
+  ): Queue<Data, Result, Signals> {
     const sessions = this.#reconnecting
     const path = this.#pathOf('queues', name)
     const { lastSample } = this.#tables.context
@@ -769,7 +769,8 @@ export class App<Peer = any> implements AsyncDisposable {
         pathOf: (queue) => this.#pathOf('queues', queue),
       },
     )
-    return queueOf(sessions, this.#queues.of(name, path), options, this.#claimWork)
+    const queue: unknown = queueOf(sessions, this.#queues.of(name, path), options, this.#claimWork)
+    return queue as Queue<Data, Result, Signals>
   }
 
   /**

@@ -53,7 +53,7 @@ export const jobStates: readonly QueueJobState[] = [
   'done',
 ]
 
-const maxValueBytes = 512 * 1024
+export const maxValueBytes = 512 * 1024
 const maxNameBytes = 200
 const tenYearsMs = 3_653 * 24 * 3_600_000
 const year10000Ms = 253_402_300_800_000
@@ -238,7 +238,7 @@ export function checkRetry(retry: QueueRetryOptions): RetryRules {
 }
 
 /** An id, a key or a group can be personal data, so no error shows one. */
-function checkName(name: unknown, option: string): string {
+export function checkName(name: unknown, option: string): string {
   if (name === '') throw badOption(option, name, 'expected at least one character')
   if (typeof name !== 'string') throw badSecretOption(option, name, 'expected a string')
   if (Buffer.byteLength(name) <= maxNameBytes) return name

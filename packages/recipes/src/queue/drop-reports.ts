@@ -1,6 +1,9 @@
-/** Warns of the jobs that this process has evicted before their time, to make room. */
+/** Reports what this process has deleted before its time: jobs that it has evicted to make room, and signals. */
+import { CoordinationError } from '@conclave/core'
+import { Throttle } from '@conclave/core/internal'
 import { warn } from '@conclave/runtime'
 import { after, link } from '../support/abort-signals.ts'
+import { asNotice } from '../support/application-callbacks.ts'
 import { unbound } from '../support/calls/binding.ts'
 import { idOf, type JobRecord } from './format/job-batch.ts'
 import { isHistory, stateOf } from './life/phase.ts'
@@ -14,8 +17,7 @@ export class DropReports {
   #failedCount = 0
   #lastFailed: JobRecord | undefined
   #isPausing = false
-  /** The local time of the last warning about history. */
-  #historyMs = -Infinity
+  readonly #historyWarnings = new Throttle(pauseMs.history)
 
   constructor(state: QueueState) {
     this.#state = state
@@ -32,12 +34,17 @@ export class DropReports {
     if (!this.#isPausing) this.#reportFailed()
   }
 
+  /** Notes signals that were accepted for a job, and have ended with it. */
+  addSignals(id: string, count: number): void {
+    const { what, host } = this.#state
+    const message = `job ${id} of ${what} has ended or was replaced, and no wait has taken ${count} of its signals, which are lost: to keep them, let the job throw restart()`
+    host.onError(asNotice(new CoordinationError('ABORTED', message)), what)
+  }
+
   #reportHistory({ job }: JobRecord): void {
     const { what, clock, settings } = this.#state
     const { localMs, earliestMs } = clock
-    if (localMs < this.#historyMs + pauseMs.history || stateOf(job, 0, earliestMs) === undefined)
-      return
-    this.#historyMs = localMs
+    if (stateOf(job, 0, earliestMs) === undefined || !this.#historyWarnings.admits(localMs)) return
     const ageMs = Math.max(0, Math.round(earliestMs - (job.endedMs ?? 0)))
     warn(
       'CONCLAVE_HISTORY_DROPPED',

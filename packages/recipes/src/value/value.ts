@@ -18,6 +18,7 @@ import { Feed } from '../support/feed.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { inSession, sessionsOf, untilOver, type Sessions } from '../support/calls/sessions.ts'
 import { isInOutage, outageEnd } from '../support/calls/storage-outage.ts'
+import { asHolder } from '../support/calls/holders.ts'
 import { isThenable } from '../support/calls/thenable.ts'
 import type { ExactWriter, TextChange } from './exact-writer.ts'
 import { followValue, type Following } from './followers.ts'
@@ -220,7 +221,8 @@ export class Value<T> implements AsyncDisposable {
 
   /** Calls the function of an update, and returns the new text. */
   #compute(change: (current: T) => T | Promise<T>, content: Content): string | PromiseLike<string> {
-    const changed = change(this.#baseOf(content, change))
+    const base = this.#baseOf(content, change)
+    const changed = asHolder('the function of update()', () => change(base))
     if (!isThenable(changed)) return this.#text.format(changed)
     return Promise.resolve(changed).then((value) => this.#text.format(value))
   }

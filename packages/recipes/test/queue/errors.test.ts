@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { JobBatch } from '../../src/queue/format/job-batch.ts'
+import { storedError } from '../../src/queue/life/stored-error.ts'
 import { ErrorGroups } from '../../src/queue/reading/error-groups.ts'
-import { storedError } from '../../src/queue/working/stored-error.ts'
 
 function groupCountOf(...thrown: readonly Error[]): number {
   const groups = new ErrorGroups(0)

@@ -263,7 +263,9 @@ function changeJob(method: 'retry' | 'remove', result: string, what: string): Ru
 /** Explains why `retry` has returned false for a job that is failed or delayed. */
 function refusalOfRetry(job: ListedJob | undefined): string | undefined {
   if (job?.state === 'failed')
-    return `a newer job has the id of the failed job ${job.id}; retry it once that job is gone`
+    return `the failed job ${job.id} is a child, or a newer job has its id; retry its parent, or retry it once that job is gone`
+  if (job?.state === 'delayed' && job.step?.type === 'run')
+    return `job ${job.id} waits for the children of ${job.step.name}; retry or remove those`
   if (job?.state !== 'delayed' || job.step?.type !== 'waitFor') return undefined
   return `job ${job.id} waits for the signal ${job.step.name}; let the service send it, or remove the job`
 }

@@ -10,6 +10,7 @@ import { housekeeping } from '../../support/calls/binding.ts'
 import type { TimedCall } from '../../support/calls/call-timeouts.ts'
 import { CallerValue } from '../../support/calls/caller.ts'
 import { isInOutage } from '../../support/calls/storage-outage.ts'
+import { asHolder } from '../../support/calls/holders.ts'
 import { isThenable } from '../../support/calls/thenable.ts'
 import { localMsOf, withRealTimers, type Clock } from '../../support/clock.ts'
 import { codeOf, isAbort, isOutcomeUnknown } from '../../support/error-codes.ts'
@@ -239,7 +240,9 @@ export class Load {
     const outer = callingLoads.get()?.filter((load) => load.#isLoading) ?? []
     this.#isLoading = true
     try {
-      const returned = callingLoads.begin([...outer, this], loader)
+      const returned = callingLoads.begin([...outer, this], () =>
+        asHolder('the loader of getOrSet()', loader),
+      )
       // The loader may reuse a value that it returns at once.
       const value: unknown = isThenable(returned) ? await returned : returned
       return value === undefined ? undefined : target.encode(key, value)

@@ -10,14 +10,13 @@ import {
   refuseUnknownKeys,
   withCaller,
 } from '@conclave/runtime'
+import { orAborted } from '../../support/abort-signals.ts'
+import { asPendingWrite, housekeeping } from '../../support/calls/binding.ts'
 import { remainingLimits } from '../../support/calls/deadline.ts'
 import type { Destination } from '../../support/encoding/plain-data.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { orAborted } from '../../support/abort-signals.ts'
 import { checkJob, destinationOf, jobKeys, type CheckedJob } from '../arguments.ts'
-import { readIn } from './queue-control.ts'
-import type { QueueLink } from './queue-link.ts'
-import { resultOf } from './result.ts'
+import { refuseBullMqOptions, refuseJobName } from '../bullmq-habits.ts'
 import { inSendSpan } from '../traces.ts'
 import type {
   AddAllError,
@@ -28,10 +27,11 @@ import type {
   NewJob,
   SqlTransaction,
 } from '../types.ts'
-import { refuseBullMqOptions, refuseJobName } from '../bullmq-habits.ts'
 import { releaseResult, type PlacedJob } from '../writing/changes.ts'
-import { transactionLimits } from '../writing/writer.ts'
-import { asPendingWrite, housekeeping } from '../../support/calls/binding.ts'
+import { nextPartOf } from '../writing/writer.ts'
+import { readIn } from './queue-control.ts'
+import type { QueueLink } from './queue-link.ts'
+import { resultOf } from './result.ts'
 
 const runKeys = [...jobKeys, ...callKeys]
 const addKeys = [...runKeys, 'tx']
@@ -203,14 +203,6 @@ export class Producer {
       return placed[0] as PlacedJob
     })
   }
-}
-
-/** Returns the jobs from `from` on that fit into one transaction. */
-function nextPartOf(jobs: readonly CheckedJob[], from: number): CheckedJob[] {
-  const part = jobs.slice(from, from + transactionLimits.jobCount)
-  let bytes = 0
-  const end = part.findIndex(({ data }) => (bytes += data.length) > transactionLimits.bytes)
-  return end === -1 ? part : part.slice(0, Math.max(1, end))
 }
 
 function addAllError(error: unknown, added: readonly AddedJob[], count: number): AddAllError {

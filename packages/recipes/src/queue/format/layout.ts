@@ -11,8 +11,10 @@
  *     workers/WORKER           ephemeral: a worker in one session
  *     writers/ID               a writer's receipt, with its share of the size (table/receipt.ts)
  *     usage                    what counts against `maxRunning` and `rate` (usage.ts)
+ *     turn-ID                  ephemeral: the ticket of a writer that keeps losing its races
  *     clock                    written only to read the leader's time
  */
+import { childPath, parentOf } from '@conclave/core/internal'
 import { hashOfName } from '../../support/encoding/name-hash.ts'
 import { nameOf } from '../../table/layout.ts'
 import { isInLane } from './lanes.ts'
@@ -31,6 +33,10 @@ export type Attachment = 'data' | 'result'
 /** The paths of a queue. */
 export class QueueLayout {
   readonly root: string
+  /** The name of the root. */
+  readonly znodeName: string
+  /** That of all queues of the app (family.ts). Its data is the record of format-guard.ts. */
+  readonly families: string
   readonly jobs: string
   /** The parents of all buckets. */
   readonly folders: readonly string[]
@@ -41,6 +47,8 @@ export class QueueLayout {
 
   constructor(root: string) {
     this.root = root
+    this.znodeName = root.slice(root.lastIndexOf('/') + 1)
+    this.families = childPath(parentOf(parentOf(root)), 'families')
     this.jobs = `${root}/jobs`
     this.folders = [this.jobs, `${root}/data`, `${root}/ids`]
     this.workers = `${root}/workers`
@@ -68,7 +76,24 @@ export class QueueLayout {
 
   /** `log` is the name of a step log. */
   entry(log: string, index: number): string {
-    return `${this.root}/data/${bucketOf(log.slice(0, log.indexOf('-')))}/${log}.${index}`
+    return `${this.root}/data/${bucketOfLog(log)}/${log}.${index}`
+  }
+
+  /** `name` is that of a home, a family or an outcome. */
+  family(name: string): string {
+    return `${this.families}/${bucketOfLog(name)}/${name}`
+  }
+
+  /** Returns the name of the home or the family that a path is in; `undefined` if there is none. */
+  familyAt(path: string): string | undefined {
+    if (!path.startsWith(`${this.families}/`)) return undefined
+    return (
+      path
+        .slice(this.families.length + 1)
+        .split('/')
+        .slice(1, 3)
+        .join('/') || undefined
+    )
   }
 
   id(id: string): string {
@@ -121,6 +146,11 @@ export function parsePlace(text: string): JobPlace | undefined {
 
 function bucketOf(name: string): number {
   return hashOfName(name) % bucketCount
+}
+
+/** The name of a log begins with that of a batch. */
+function bucketOfLog(log: string): number {
+  return bucketOf(log.slice(0, log.indexOf('-')))
 }
 
 export function bucketsOf(folder: string): string[] {

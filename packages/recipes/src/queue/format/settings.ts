@@ -3,7 +3,7 @@
  * settings that have changed.
  */
 import type { ReadResult } from '@conclave/core'
-import { latestFormat, parseStored } from './stored-json.ts'
+import { baseFormat, parseStored } from './stored-json.ts'
 
 /** How many jobs of a queue may start, in all processes together. */
 export interface QueueRate {
@@ -75,7 +75,7 @@ export interface Settings extends Limits {
 export const limitKeys = ['maxBytes', 'maxRunning', 'rate', 'perGroup', 'keep'] as const
 
 export const defaultSettings: Settings = {
-  format: latestFormat,
+  format: baseFormat,
   maxBytes: 64 * 1024 * 1024,
   maxRunning: Infinity,
   rate: false,

@@ -1,13 +1,16 @@
 /** How a job is claimed, and how its attempt ends. Its hook `onFailed` goes the same way. Throws and crashes have separate budgets. */
 import type { RecordedError } from '../../support/recorded-error.ts'
 import type { Job, RetryRules } from '../format/job-batch.ts'
-import { savedCountOf, type QueueStep } from '../format/step-log.ts'
+import { eventCountOf, isCancelDue, savedCountOf, type QueueStep } from '../format/step-log.ts'
+import { withoutUndecided, withUndecided } from './errors.ts'
 import { isAtHook, isFinished, phaseOf } from './phase.ts'
 import { keepFailedMs } from './retention.ts'
 
 /** From this many crashes on, a job is *quarantined*: it waits, and no process runs two such jobs at a time. */
 const quarantine = { crashCount: 2, waitMs: 5 * 60_000 }
 const defaultCrashLimit = 3
+/** A job that calls `update` and then kills its process must still fail in the end. */
+const maxRecoveries = 15
 
 /** How an attempt has ended. */
 export type End =
@@ -23,19 +26,27 @@ export type End =
       readonly type: 'failed'
       readonly error: RecordedError
       readonly retryMs?: number
+      /** The call whose error it is, and the attempts of that step. */
       readonly step?: QueueStep | undefined
+      readonly attempts?: number | undefined
+      /** Set if the function has made no call after the saved errors from this index on. */
+      readonly undecided?: number | undefined
     }
   /** The worker has lost the job while its function ran. That counts as a crash, which fails the job if it `isLast`. */
   | { readonly type: 'interrupted'; readonly error: RecordedError; readonly isLast: boolean }
-  /** The function has thrown `later`. */
-  | { readonly type: 'postponed'; readonly dueMs: number }
-  /** The function sleeps or waits until `dueMs`, or until a signal has one of the `awaited` digests. */
+  /** The function has thrown `later`, perhaps in answer to the saved errors from `undecided` on. */
+  | { readonly type: 'postponed'; readonly dueMs: number; readonly undecided?: number | undefined }
+  /** All calls of the function wait, until `dueMs` or an event beyond `eventCount`. One may be a step that has failed so often. */
   | {
       readonly type: 'suspended'
       readonly dueMs: number
       readonly step: QueueStep | undefined
-      readonly awaited: readonly string[]
+      readonly eventCount: number
+      readonly attempts?: number
+      readonly error?: RecordedError | undefined
     }
+  /** The function has thrown `restart`, and the job has its new log. */
+  | { readonly type: 'restarted' }
   /** A stop of the worker has aborted the function, or has ended it between two steps. */
   | { readonly type: 'released' }
   /** The function was never called. */
@@ -85,10 +96,20 @@ export function claimed(job: Job, worker: string, rules: RetryRules, startedMs: 
   return job.step === undefined ? running : { ...running, step: undefined }
 }
 
-/** Returns a claimed job once it has saved a step. The next step has all attempts and crashes again. */
+/** Returns a claimed job once it has saved a step. It has all attempts and crashes again. */
 export function advanced(job: Job): Job {
-  const isLast = job.deaths === undefined ? job.isLast : undefined
-  return { ...job, attempts: 1, deaths: undefined, isLast }
+  return { ...withoutCrashes(job), attempts: 1, recoveries: undefined, error: undefined }
+}
+
+/** Returns a claimed job once it has saved new data. That ends a row of crashes. */
+export function recovered(job: Job): Job {
+  const { deaths, recoveries = 0 } = job
+  if (deaths === undefined || recoveries >= maxRecoveries) return job
+  return { ...withoutCrashes(job), recoveries: recoveries + 1 }
+}
+
+function withoutCrashes(job: Job): Job {
+  return job.deaths === undefined ? job : { ...job, deaths: undefined, isLast: undefined }
 }
 
 /**
@@ -100,10 +121,11 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
   if (end.type === 'done') return completed(job, claim, end, now.nowMs)
   // A crash has failed the job, and the next job of its key may have started.
   if (hasFailed(job, claim)) return { ...job, worker: undefined }
-  const hasAdvanced = savedCountOf(job.log) > savedCountOf(claim.log)
-  const { attempts, hookAttempts, deaths, isLast, dueMs, error } = hasAdvanced
-    ? advanced(claim)
-    : claim
+  let counted = claim
+  if (end.type === 'restarted' || savedCountOf(job.log) > savedCountOf(claim.log))
+    counted = advanced(claim)
+  else if (job.recoveries !== claim.recoveries) counted = recovered(claim)
+  const { attempts, hookAttempts, deaths, isLast, dueMs, error } = counted
   const running: Job = {
     ...job,
     worker: undefined,
@@ -114,21 +136,38 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
     dueMs,
     error,
   }
+  const isNewlyCancelled = isCancelDue(job.log) && !isCancelDue(claim.log)
+  const dueAt = (ms: number): Partial<Job> => ({
+    deaths: undefined,
+    dueMs: isNewlyCancelled ? now.nowMs : ms,
+  })
   switch (end.type) {
     case 'failed': {
-      const thrown = isAtHook(job) ? running : { ...running, step: end.step }
-      if (end.retryMs === undefined) return failed(thrown, end.error, now)
-      return { ...unclaimed(thrown, end.error), deaths: undefined, dueMs: end.retryMs }
+      const { step, undecided } = end
+      const thrown = isAtHook(job)
+        ? running
+        : { ...running, step, attempts: end.attempts ?? attempts }
+      if (end.retryMs !== undefined)
+        return { ...unclaimed(thrown, end.error), ...dueAt(end.retryMs) }
+      return failed({ ...thrown, log: withUndecided(job.log, undecided) }, end.error, now)
     }
     case 'interrupted':
       return crashed(running, end.error, now)
-    case 'postponed':
-      return { ...uncounted(running), deaths: undefined, dueMs: end.dueMs }
-    case 'suspended': {
-      const isSignalled = end.awaited.some((digest) => job.log?.signals?.includes(digest))
-      const dueMs = isSignalled ? now.nowMs : end.dueMs
-      return { ...uncounted(running), deaths: undefined, dueMs, step: end.step }
+    case 'postponed': {
+      const log =
+        end.undecided === undefined
+          ? job.log
+          : withoutUndecided(withUndecided(job.log, end.undecided))
+      return { ...uncounted(running), ...dueAt(end.dueMs), log }
     }
+    case 'suspended': {
+      const idle = { ...uncounted(running), deaths: undefined, step: end.step, error: end.error }
+      const dueMs =
+        eventCountOf(job.log) > end.eventCount ? Math.min(now.nowMs, end.dueMs) : end.dueMs
+      return { ...idle, dueMs, attempts: end.attempts ?? idle.attempts }
+    }
+    case 'restarted':
+      return { ...uncounted(running), dueMs: now.nowMs }
     case 'released':
     case 'returned':
       return uncounted(running)

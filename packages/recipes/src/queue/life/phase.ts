@@ -5,7 +5,7 @@ import type { Job, QueueJobState } from '../format/job-batch.ts'
 const phases = {
   /** It runs once it is due. */
   waiting:       { isClaimable: true,  isClaimed: false, isFinished: false, isHistory: false },
-  /** Its function is in a sleep or a wait. It runs again once it is due, or is woken. */
+  /** Its function is in a sleep, or waits for a signal or for children. It runs again once it is due, or is woken. */
   suspended:     { isClaimable: true,  isClaimed: false, isFinished: false, isHistory: false },
   running:       { isClaimable: false, isClaimed: true,  isFinished: false, isHistory: false },
   /** It was removed or replaced, and stays until its attempt has ended, so that the next of its key or id does not run beside it. */

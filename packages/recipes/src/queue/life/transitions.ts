@@ -4,8 +4,9 @@
  */
 import type { Job } from '../format/job-batch.ts'
 import type { QueueStep, StepLog } from '../format/step-log.ts'
-import { advanced, claimed, ended, failedLate, orphaned } from './attempts.ts'
-import { awaitsSignal, isClaimed, type Phase } from './phase.ts'
+import { dueAtOnce } from '../format/tries.ts'
+import { advanced, claimed, ended, failedLate, orphaned, recovered } from './attempts.ts'
+import { awaitsSignal, isClaimed, isRetrying, phaseOf, type Phase } from './phase.ts'
 import { evicted } from './retention.ts'
 
 export interface Transition<Given extends unknown[]> {
@@ -35,17 +36,22 @@ export const transitions = {
   noteGone:    row(owned,                              ['same'],                                         withGoneWorker),
   // The job's function
   report:      row(owned,                              ['same'],                                         withProgress),
-  update:      row([...busy, ...discarded],            ['same'],                                         withOwnData),
+  update:      row([...busy, ...discarded],            ['same'],                                         updated),
   saveLog:     row(owned,                              ['same', 'waiting'],                              withLog),
+  restart:     row(owned,                              ['same'],                                         restarted),
   showStep:    row(['running', 'discarded'],           ['same'],                                         atStep),
   // Calls of the queue
   signal:      row([...idle, ...busy, ...failed, 'hookDone'], ['same', 'waiting'],                       signalled),
+  cancel:      row([...idle, 'running'],               ['same'],                                         cancelled),
   runNow:      row(idle,                               ['same'],                                         dueNow),
   setAwaited:  row(any,                                ['same'],                                         awaited),
   loseId:      row(any,                                ['same'],                                         withoutId),
+  loseLog:     row([...failed, 'hookRunning', 'hookDone'], ['same'],                                     withoutLog),
   discard:     row(any,                                [...discarded, 'gone'],                           discardedAs),
   // Upkeep
+  notify:      row(owned,                              ['same'],                                         notified),
   compact:     row([...failed, 'hookRunning', 'hookDiscarded', 'hookDone'], ['same'],                    withOwnData),
+  loseData:    row(['tombstone'],                      ['same'],                                         withoutData),
   evict:       row([...failed, ...history],            ['tombstone', 'gone'],                            evicted),
   delete:      row(any,                                ['gone'],                                         () => undefined),
 }
@@ -71,6 +77,14 @@ function withOwnData(job: Job, dataBytes: number): Job {
   return { ...job, dataBytes }
 }
 
+function updated(job: Job, dataBytes: number): Job {
+  return { ...recovered(job), dataBytes }
+}
+
+function restarted(job: Job, log: StepLog, dataBytes: number): Job {
+  return { ...(isClaimed(job) ? advanced(job) : job), log, dataBytes }
+}
+
 /** A new entry takes the step off the job. */
 function withLog(job: Job, log: StepLog): Job {
   if (log.count === job.log?.count) return { ...job, log }
@@ -86,11 +100,32 @@ function signalled(job: Job, log: StepLog, nowMs: number): Job {
   return { ...job, log, step: undefined, dueMs: Math.min(job.dueMs ?? Infinity, nowMs) }
 }
 
-/** Ends the sleeps of a job too. */
+function cancelled(job: Job, log: StepLog, nowMs: number): Job {
+  const isLater = (job.dueMs ?? (job.delayMs === undefined ? 0 : Infinity)) > nowMs
+  return { ...job, log, ...(isLater && !isClaimed(job) && { dueMs: nowMs }) }
+}
+
+/** Tells a parent that children have ended. */
+function notified(job: Job, log: StepLog, nowMs: number): Job {
+  const isWoken = phaseOf(job) === 'suspended'
+  return { ...job, log, ...(isWoken && { dueMs: Math.min(job.dueMs ?? Infinity, nowMs) }) }
+}
+
+/** Ends the wait of a job's failed steps. If it has none, this ends its sleeps. */
 function dueNow(job: Job, nowMs: number): Job {
-  const { log, step } = job
-  const isAsleep = log !== undefined && step !== undefined && step.type !== 'step'
-  return { ...job, dueMs: nowMs, ...(isAsleep && { log: { ...log, sleeps: undefined } }) }
+  const { log } = job
+  if (log === undefined) return { ...job, dueMs: nowMs }
+  const sleeps = phaseOf(job) === 'suspended' && !isRetrying(job) ? undefined : log.sleeps
+  return { ...job, dueMs: nowMs, log: { ...log, sleeps, tries: dueAtOnce(log.tries) } }
+}
+
+function withoutLog(job: Job): Job {
+  return { ...job, log: undefined }
+}
+
+/** A worker of 0.13.0 counts `size` as history, and would delete the tombstone for it. */
+function withoutData(job: Job): Job {
+  return { ...job, size: 0 }
 }
 
 function awaited(job: Job, isAwaited: boolean): Job {

@@ -6,16 +6,12 @@ import { idOf, type JobRecord } from '../format/job-batch.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { Claims } from './claims.ts'
 
-/** Jobs that are only long stall a busy worker again and again. `health()` shows each stall. */
-const reportEveryMs = 3_600_000
-
 export class StallWatch {
   problem: Problem | undefined
   readonly #state: QueueState
   readonly #claims: Claims
-  /** Local times. */
+  /** A local time. */
   #sinceMs = Infinity
-  #reportedMs = -Infinity
   #eventCount = 0
 
   constructor(state: QueueState, claims: Claims) {
@@ -35,19 +31,18 @@ export class StallWatch {
     if (!isSaturated || this.problem !== undefined) return Infinity
     this.#sinceMs = Math.min(this.#sinceMs, localMs)
     if (localMs < this.#sinceMs + stuckMs) return this.#sinceMs + stuckMs
-    this.#report(localMs)
+    this.#report()
     return Infinity
   }
 
-  #report(localMs: number): void {
-    const { what, host } = this.#state
+  /** Jobs that are only long stall a busy worker again and again. `health()` shows each stall. */
+  #report(): void {
+    const { what } = this.#state
     const { held } = this.#claims
     const [oldest] = held
     const message = `${what} is stuck: jobs wait for a slot, and none of the ${held.size} that this process runs has ended or reported progress for ${stuckMs} ms, such as job ${idOf(oldest as JobRecord)}; give the worker maxRunMs if they may hang or take that long, and let no job await run() of its own queue`
     const error = asNotice(new CoordinationError('TIMEOUT', message))
     this.problem = { type: 'stuck', error }
-    if (localMs < this.#reportedMs + reportEveryMs) return
-    this.#reportedMs = localMs
-    host.onError(error, what)
+    this.#state.notify('stuck', error)
   }
 }

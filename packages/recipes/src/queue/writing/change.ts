@@ -1,6 +1,7 @@
 /** A *change* is one call's part of a transaction. It declares what it reads, and is pure, so it can run again after a conflict. */
 import type { ReadResult } from '@conclave/core'
 import type { PendingCall } from '../../support/calls/call-timeouts.ts'
+import type { Urgency } from '../format-guard.ts'
 import type { JobPlace } from '../format/layout.ts'
 import { Draft } from './draft.ts'
 import type { Room } from './evictor.ts'
@@ -15,6 +16,8 @@ export interface Change<Result = unknown> {
   readonly jobCount?: number
   /** True if nobody waits for it. It is the first to fail when its transaction is refused. */
   readonly isOptional?: true
+  /** True if the leader should spare the reserves of its memory for other writes, as it does for all adds. */
+  readonly isBacklog?: true
   apply(draft: Draft, context: ChangeContext): Result | typeof deferred
   /** Called once it is stored, even if its call has rejected by then. */
   onStored?(result: Result, call: PendingCall<unknown>): void
@@ -34,6 +37,8 @@ export interface Reads {
   readonly records?: readonly string[]
   /** The size of the queue. */
   readonly size?: true
+  /** Asks for the latest format: as soon as no process of 0.13.0 is left, or once a rollback is no longer promised. */
+  readonly format?: Urgency | undefined
 }
 
 /** What a change can know beside the draft. */
@@ -41,6 +46,7 @@ export interface ChangeContext {
   /** Such as `queue mails`. */
   readonly what: string
   readonly maxBytes: number
+  readonly hasLatestFormat: boolean
   /** True if the queue has a rate for each group. */
   readonly hasWindows: boolean
   /** The size of the queue before the transaction. */

@@ -21,6 +21,11 @@ export class Conflicts {
     return this.#count > promptCount ? Math.min(2 ** (this.#count - promptCount), maxBackoffMs) : 0
   }
 
+  /** True if the writer should queue for its turn. A worker nearer to the leader can win every race for a batch. */
+  get isStarving(): boolean {
+    return this.#count > promptCount && this.#unexplainedCount === 0
+  }
+
   /** Notes a refusal. Returns true if it is a conflict that fresh reads can resolve. */
   isWorthRetry(error: unknown): boolean {
     if (!isConflict(error)) return false

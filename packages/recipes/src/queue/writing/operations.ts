@@ -8,7 +8,7 @@ import type { Batches } from '../reading/batches.ts'
 import type { Draft } from './draft.ts'
 
 /**
- * Marks a transaction as one that adds jobs, so that the leader spares the reserves of its memory. The mark is a second check
+ * Marks a transaction as backlog, so that the leader spares the reserves of its memory. The mark is a second check
  * of the znode that the transaction checks next. `isBacklog` of the core's growth-limit.ts reads it, and ZooKeeper accepts it.
  */
 export function markAsBacklog(txn: Transaction, root: string): void {
@@ -24,7 +24,7 @@ export function* createdPaths(layout: QueueLayout, draft: Draft): Generator<stri
 }
 
 /**
- * Adds the writes of batches, ids, attachments, step logs and move records. Returns a function that gives the batches as they are after the
+ * Adds the writes of batches, ids, attachments, step logs and records. Returns a function that gives the batches as they are after the
  * commit, from the stat of a znode that the transaction has set.
  */
 export function addOperations(
@@ -50,9 +50,9 @@ export function addOperations(
     write(txn, layout.attachment(place, kind), wasStored, value)
   for (const { log, index, wasStored, value } of draft.entries.values())
     write(txn, layout.entry(log, index), wasStored, value)
-  for (const [path, { text, version }] of draft.records)
-    if (version === undefined) txn.create(path, text)
-    else txn.set(path, text, version)
+  for (const [path, { data, version }] of draft.records)
+    if (version === undefined) txn.create(path, data)
+    else txn.set(path, data, version)
   addLaneOperations(txn, layout, draft)
 
   return ({ mzxid, mtime }) => {

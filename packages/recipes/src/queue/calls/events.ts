@@ -1,0 +1,71 @@
+/** Implements `signal` and `cancel` of a queue. */
+import { hash } from 'node:crypto'
+import type { Call } from '@conclave/core'
+import { callKeys, checkCallOptions, withCaller } from '@conclave/runtime'
+import { jobMark, optionBeside } from '../../support/ownership/owner-fields.ts'
+import { checkId, checkName } from '../arguments.ts'
+import { signalKeyOf } from '../format/step-log.ts'
+import { checkStepName, entryOf } from '../steps/arguments.ts'
+import { cancelJob, sendSignal, type Delivery } from '../steps/events.ts'
+import type { SignalOptions } from '../types.ts'
+import type { Change } from '../writing/change.ts'
+import { unansweredLimits, type QueueLink } from './queue-link.ts'
+
+export async function signalJob(
+  link: QueueLink,
+  {
+    jobId,
+    name,
+    value,
+  }: { readonly jobId: string; readonly name: string; readonly value: unknown },
+  options: SignalOptions | undefined,
+): Promise<boolean> {
+  const what = `signal() of ${link.state.what}`
+  checkId(jobId, what)
+  checkStepName(name, what)
+  checkCallOptions(options, ['id', ...callKeys])
+  const id = optionBeside(jobMark, options ?? {}, 'id')
+  if (id !== undefined) checkName(id, 'id')
+  link.checkMemory(what)
+  const key = signalKeyOf(name, id)
+  const entry = entryOf(key, value, `the value for ${what}`)
+  const event = hash('sha256', id === undefined ? entry : key, 'base64')
+  return deliver(
+    link,
+    what,
+    { jobId, event },
+    sendSignal(jobId, { name, id, entry }, what),
+    options,
+  )
+}
+
+export async function cancelById(
+  link: QueueLink,
+  jobId: string,
+  call: Call | undefined,
+): Promise<boolean> {
+  const what = `cancel() of ${link.state.what}`
+  checkId(jobId, what)
+  checkCallOptions(call)
+  return deliver(link, what, { jobId, event: 'cancel' }, cancelJob(jobId, what), call)
+}
+
+/** A call that has rejected may be stored, and may let its job end before the caller repeats it. That repeat returns true. */
+async function deliver(
+  link: QueueLink,
+  what: string,
+  { jobId, event }: { readonly jobId: string; readonly event: string },
+  change: Change<Delivery>,
+  call: Call | undefined,
+): Promise<boolean> {
+  const [{ unansweredEvents }, { clock }, key] = [link, link.state, `${event} ${jobId}`]
+  const noted: Change<Delivery> = {
+    ...change,
+    onStored(delivery, { isSettled }) {
+      if (delivery === true && isSettled) unansweredEvents.set(key, clock.localMs)
+    },
+  }
+  const delivery = await withCaller(link.submitForId(what, jobId, noted, call))
+  if (typeof delivery !== 'boolean') throw delivery
+  return delivery || clock.localMs < (unansweredEvents.get(key) ?? -Infinity) + unansweredLimits.ms
+}

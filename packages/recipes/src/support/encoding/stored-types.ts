@@ -1,0 +1,69 @@
+/** What plain-data.ts does to a value, for the compiler. */
+
+/** The values that come back as they are. */
+export type StoredAsIs =
+  | string
+  | number
+  | boolean
+  | bigint
+  | null
+  | undefined
+  | void
+  | Date
+  | Uint8Array
+  | { readonly [Symbol.toStringTag]: `Temporal.${string}` }
+
+/** The values that are refused, because their content would be lost. The last two are a `Response` and a `URL`. */
+export type NeverStored =
+  | symbol
+  | ReadonlyMap<unknown, unknown>
+  | ReadonlySet<unknown>
+  | RegExp
+  | PromiseLike<unknown>
+  | { readonly bodyUsed: boolean }
+  | { readonly href: string; readonly searchParams: object }
+
+/** The type of the copy that comes back for a stored `T`. An object becomes what its `toJSON` returns, or else loses its methods. */
+export type Stored<T> = unknown extends T
+  ? T
+  : T extends StoredAsIs
+    ? T
+    : T extends ArrayBuffer
+      ? Uint8Array
+      : T extends { toJSON(): infer Json }
+        ? Stored<Json>
+        : T extends readonly unknown[]
+          ? number extends T['length']
+            ? Stored<T[number]>[]
+            : { [Index in keyof T]: Stored<T[Index]> }
+          : {
+              [
+                Key in keyof T as unknown extends T[Key]
+                  ? Key
+                  : NonNullable<T[Key]> extends CallableFunction
+                    ? [NonNullable<T[Key]>] extends [never]
+                      ? Key
+                      : never
+                    : Key
+              ]: Stored<T[Key]>
+            }
+
+/** The parts of `T` that cannot be stored, down to the fifth level. A deeper one is refused only when the step returns. */
+export type RefusedPartOf<T, Depth extends unknown[] = []> = unknown extends T
+  ? never
+  : T extends NeverStored
+    ? T
+    : T extends StoredAsIs | ArrayBuffer | { toJSON(): unknown }
+      ? never
+      : T extends CallableFunction
+        ? Depth extends []
+          ? T
+          : never
+        : Depth['length'] extends 5
+          ? never
+          : RefusedPartOf<T extends readonly unknown[] ? T[number] : T[keyof T], [...Depth, 0]>
+
+/** `unknown` if a `T` can be stored. Otherwise it is a type that no function has, and that names the part. */
+export type Storable<T> = [RefusedPartOf<T>] extends [never]
+  ? unknown
+  : { readonly 'its result has a part that cannot be stored': RefusedPartOf<T> }
