@@ -7,6 +7,7 @@ await runNamed('suite', {
     'whole ensembles under random faults, in virtual time',
   ],
   'sim:recipes': ['test/simulated/recipes/run.ts', 'the same for each recipe'],
+  'sim:workflows': ['test/simulated/workflows/run.ts', 'the same for random workflows'],
   'sim:locks': ['test/simulated/locks/start.ts', 'the same for the lock table'],
   'sim:channels': ['test/simulated/channels/start.ts', 'the same for direct channels'],
   'sim:formation': [

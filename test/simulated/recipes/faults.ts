@@ -6,7 +6,7 @@ import type { Session } from 'conclave'
 import type { TestEnsemble } from 'conclave/testing'
 import type { Random } from '@conclave/sim'
 import { jumpClocks, restore, type Disaster, type DisasterStep } from './disasters.ts'
-import type { Fate } from './lost-replies.ts'
+import type { Fate } from '../../../packages/recipes/test/lost-replies.ts'
 import type { WireSessions } from './wire-sessions.ts'
 
 /** The ids of the members, and of their peers. */

@@ -8,7 +8,7 @@ import type { Clock, Entropy } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { drawDisaster } from './disasters.ts'
 import { Faults, memberIds } from './faults.ts'
-import { losingReplies } from './lost-replies.ts'
+import { losingReplies } from '../../../packages/recipes/test/lost-replies.ts'
 import type { Member, Recipe, Workload } from './recipe.ts'
 import { wireKinds, WireSessions } from './wire-sessions.ts'
 

@@ -3,7 +3,7 @@ import type { Call } from 'conclave'
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
-import { losingReplies, type Fate } from './lost-replies.ts'
+import { losingReplies, type Fate } from '../../../packages/recipes/test/lost-replies.ts'
 
 /** Writes to the thing with this name. */
 type Write = (name: string, call?: Call) => Promise<unknown>
