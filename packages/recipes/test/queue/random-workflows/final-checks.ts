@@ -13,7 +13,10 @@ const leftovers = /^\/shop\/(families\/[^/]+|queues\/[^/]+\/data\/\d+)\/./
 export function checkReport(ledger: Ledger, process: Process, error: unknown, work: string): void {
   const text = textOfError(error)
   if (plannedErrors.test(text)) return
-  ledger.violate(undefined, 'onError gets no unexpected report', `${process.name}, ${work}: ${text}`)
+  const job = ledger.jobs.values().find(({ id, queue }) => work === `job ${id} of queue ${queue}`)
+  // It may have ended with signals that no wait has taken.
+  if (job !== undefined && job.signals.size > 0 && /\bsignals?\b/.test(text)) return
+  ledger.violate(job, 'onError gets no unexpected report', `${process.name}, ${work}: ${text}`)
 }
 
 /** Returns true if no job is waiting, delayed or running. */

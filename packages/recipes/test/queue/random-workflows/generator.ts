@@ -12,6 +12,7 @@ import {
 } from './plan.ts'
 
 export const workflowsPerRound = 25
+const maxDepth = 3
 /** All workflows start within this time, so that a fault hits several. */
 const startsMs = 3_000
 /** There are few, so that outcomes often coincide. The short ones are as long as a few writes. */
@@ -53,15 +54,13 @@ class Generator {
 
   #workflow(id: string): Workflow {
     this.#nameCount = 0
-    const delayMs = this.#below(startsMs)
-    const isCancelled = this.#chance(0.35)
-    const tree = isCancelled && this.#chance(0.7) ? this.#try(3) : this.#branch(3)
-    const afterMs = this.#duration() + this.#duration() - 5
+    const isCancelled = this.#chance(0.4)
+    const tree = isCancelled && this.#chance(0.8) ? this.#try(maxDepth) : this.#branch(maxDepth)
     return {
       id,
       tree,
-      delayMs,
-      cancelMs: isCancelled ? Math.max(0, delayMs + afterMs) : undefined,
+      delayMs: this.#below(startsMs),
+      cancelMs: isCancelled ? this.#pick([-5, 0, 2, 5, 10, 20, 20, 50, 100, 300]) : undefined,
       // The retry of a parent also continues its children, which the ledger does not follow.
       isRetried: !isCancelled && !ownNodes(tree).some((node) => 'queue' in node),
       replayAfter: this.#pick([undefined, undefined, 1, 2, 3]),
@@ -79,7 +78,7 @@ class Generator {
     const parts = (least: number, most: number): Tree[] =>
       this.#some(least, most, () => this.#tree(depth - 1))
     if (this.#chance(0.15)) return this.#try(depth)
-    if (this.#chance(0.2)) {
+    if (this.#chance(0.25)) {
       const type = this.#pick(['run', 'run', 'runAll'] as const)
       const [name, queue] = [this.#name(type), this.#pick(queueNames)]
       return { type, name, queue, parts: type === 'run' ? parts(1, 1) : parts(0, 3) }
@@ -89,7 +88,7 @@ class Generator {
   }
 
   #try(depth: number): Tree {
-    const body = this.#tree(depth)
+    const body = depth === maxDepth ? this.#branch(depth - 1) : this.#tree(depth - 1)
     const compensation = this.#chance(0.7) ? this.#step() : this.#tree(depth - 1)
     return { type: 'try', parts: [body, compensation], rethrows: this.#chance(0.4) }
   }
@@ -99,7 +98,7 @@ class Generator {
       type: 'step',
       name: this.#name('step'),
       ms: this.#duration(),
-      throws: this.#chance(0.65) ? 0 : this.#pick([1, 1, 2, 9, 'fatal'] as const),
+      throws: this.#chance(0.55) ? 0 : this.#pick([1, 1, 2, 9, 'fatal', 'fatal'] as const),
       attempts: this.#pick([undefined, undefined, 1, 2, 4]),
     }
   }

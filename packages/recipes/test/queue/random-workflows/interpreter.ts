@@ -44,9 +44,8 @@ export class Run {
     const record = this.#record
     if (this.#isOver) return hang()
     this.#ledger.note(record, `runs in ${this.#process.name}`)
-    const isFirst = record.id === undefined
     checkStart(this.#ledger, record, this.#job.id)
-    if (isFirst) this.#operator.sendEarlySignals(record)
+    if (record.history.length === 0) this.#operator.onFirstRun(record)
     try {
       const text = await Promise.race([this.#evaluate(record.tree), this.#interruption.promise])
       this.#see({ type: 'returns', name: '', text })

@@ -5,6 +5,9 @@ import type { Process } from './process.ts'
 import { signalName } from './signals.ts'
 import type { Tasks } from './tasks.ts'
 
+/** Jobs that are added together share a znode. So their writes conflict, and each costs more. */
+const jobsPerAdd = 3
+
 export class Operator {
   readonly #ledger: Ledger
   readonly #tasks: Tasks
@@ -21,20 +24,25 @@ export class Operator {
 
   async addWorkflows(): Promise<void> {
     const jobs = [...this.#ledger.jobs.values()]
-    await this.#reliable
-      .queue('orders')
-      .addAll(jobs.map(({ key, workflow }) => ({ id: key, data: key, delayMs: workflow.delayMs })))
-    for (const job of jobs) {
-      job.id = job.key
-      this.sendEarlySignals(job)
-      const { cancelMs } = job.workflow
-      if (cancelMs !== undefined) this.#tasks.begin(() => this.#cancel(job, cancelMs))
+    while (jobs.length > 0) {
+      const added = jobs.splice(0, jobsPerAdd)
+      await this.#reliable
+        .queue('orders')
+        .addAll(added.map(({ key, workflow }) => ({ id: key, data: key, delayMs: workflow.delayMs })))
+      for (const job of added) {
+        job.id = job.key
+        this.#sendEarlySignals(job)
+        const { cancelMs = 0, delayMs } = job.workflow
+        if (cancelMs < 0) this.#tasks.begin(() => this.#cancel(job, delayMs + cancelMs))
+      }
     }
   }
 
-  sendEarlySignals(job: JobRecord): void {
-    for (const node of ownNodes(job.tree))
-      if (node.type === 'wait' && node.isEarly) this.sendSignals(job, node)
+  onFirstRun(job: JobRecord): void {
+    this.#sendEarlySignals(job)
+    const { cancelMs = -1 } = job.workflow
+    if (job.parent === undefined && cancelMs >= 0)
+      this.#tasks.begin(() => this.#cancel(job, cancelMs))
   }
 
   /** Begins to send the signals of a wait, unless that has happened. One with an id is sent twice. */
@@ -74,8 +82,13 @@ export class Operator {
     return failed.length > 0
   }
 
-  async #cancel(job: JobRecord, atMs: number): Promise<void> {
-    await this.#tasks.sleep(atMs - this.#ledger.nowMs)
+  #sendEarlySignals(job: JobRecord): void {
+    for (const node of ownNodes(job.tree))
+      if (node.type === 'wait' && node.isEarly) this.sendSignals(job, node)
+  }
+
+  async #cancel(job: JobRecord, inMs: number): Promise<void> {
+    await this.#tasks.sleep(inMs)
     this.#ledger.note(job, 'is cancelled')
     const answer = await this.#untilAnswered(() => this.#lossy.queue(job.queue).cancel(job.key))
     this.#ledger.note(job, `cancel is answered ${answer}`)

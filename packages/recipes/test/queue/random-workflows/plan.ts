@@ -59,7 +59,7 @@ export interface Workflow {
   readonly id: string
   readonly tree: Tree
   readonly delayMs: number
-  /** When it is cancelled, from the start of the round. */
+  /** When it is cancelled, after the start of its first run. If that is negative, before it is due. */
   readonly cancelMs?: number | undefined
   /** Whether `retry` is called once, if it fails. */
   readonly isRetried: boolean

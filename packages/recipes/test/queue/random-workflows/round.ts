@@ -47,8 +47,8 @@ export async function runRound(plan: Plan): Promise<Round> {
   const hasEnded = async (): Promise<boolean> =>
     tasks.count === 0 && (await isDrained(observer)) && (await isDrained(observer))
 
-  const workers = await Array.fromAsync({ length: plan.workerCount }, startWorker)
   await operator.addWorkflows()
+  const workers = await Array.fromAsync({ length: plan.workerCount }, startWorker)
   tasks.begin(() => inflict(plan.faults, workers, startWorker, { ledger, tasks }))
   let isOver = await until(hasEnded, endingMs)
   if (isOver && (await operator.retryFailed())) isOver = await until(hasEnded, endingMs)
@@ -59,6 +59,6 @@ export async function runRound(plan: Plan): Promise<Round> {
   let left: string[] = []
   if (!(await until(async () => (left = await findLeftovers(observer)).length === 0, cleaningMs)))
     ledger.violate(undefined, 'nothing is left of finished jobs', left.slice(0, 10).join(', '))
-  // The end of the ensemble fails the calls that are still open.
+  // The ledger may get a further one, when the ensemble closes under the processes.
   return { ledger, violation: ledger.violation }
 }
