@@ -62,7 +62,8 @@ export function checkExecution(ledger: Ledger, job: JobRecord, step: Step, next:
   }
   if (next.isOrphan()) return
   checkCompensation(ledger, job, step.name, `${job.key} ${step.name}`)
-  if (job.parent) checkCompensation(ledger, job.parent.job, job.parent.call, `${job.key} ${step.name}`)
+  if (job.parent)
+    checkCompensation(ledger, job.parent.job, job.parent.call, `${job.key} ${step.name}`)
 }
 
 /** A step has given its result, or its error. */
@@ -81,7 +82,11 @@ export function checkDeadline(ledger: Ledger, job: JobRecord, name: string, ms: 
   const passedMs = ledger.nowMs - (job.calledMs.get(name) ?? 0)
   // `retry` ends a sleep.
   if (passedMs + roundingMs < ms && job.forgotten === undefined)
-    ledger.violate(job, 'no deadline comes early', `${name} has ended after ${passedMs} of ${ms} ms`)
+    ledger.violate(
+      job,
+      'no deadline comes early',
+      `${name} has ended after ${passedMs} of ${ms} ms`,
+    )
 }
 
 /** A parent has got the outcome of a child. */

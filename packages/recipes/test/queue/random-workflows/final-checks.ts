@@ -6,7 +6,9 @@ import type { Process } from './process.ts'
 import { checkSignals } from './signals.ts'
 
 /** The errors that the workflows throw. */
-const plannedErrors = new RegExp(`^(planned: |All promises were rejected$|${cancelled}$|${crashed}$)`)
+const plannedErrors = new RegExp(
+  `^(planned: |All promises were rejected$|${cancelled}$|${crashed}$)`,
+)
 /** Any znode of a family, and the data, the results and the logs of jobs. */
 const leftovers = /^\/shop\/(families\/[^/]+|queues\/[^/]+\/data\/\d+)\/./
 
@@ -30,7 +32,9 @@ export async function isDrained(observer: Process): Promise<boolean> {
 
 /** Each job has ended as its function has, and its waits agree with their signals. */
 export async function checkEndings(ledger: Ledger, observer: Process): Promise<void> {
-  const pages = await Promise.all(queueNames.map((name) => observer.queue(name).list({ limit: 1_000 })))
+  const pages = await Promise.all(
+    queueNames.map((name) => observer.queue(name).list({ limit: 1_000 })),
+  )
   const stored = new Map(pages.flatMap(({ jobs }) => jobs).map((one) => [one.id, one]))
   for (const job of ledger.jobs.values()) {
     for (const node of ownNodes(job.tree)) if (node.type === 'wait') checkSignals(ledger, job, node)

@@ -142,7 +142,8 @@ export class Run {
         const result = await this.#job.waitFor<string>(name, options)
         return result.timedOut ? 'timeout' : `${result.signal}=${result.value}`
       }
-      const check = ({ text }: JobEvent) => text === 'timeout' && this.#checkDeadline(name, timeoutMs)
+      const check = ({ text }: JobEvent) =>
+        text === 'timeout' && this.#checkDeadline(name, timeoutMs)
       texts.push(await this.#call(name, waitFor, check))
     }
     return texts.join('+')
@@ -157,7 +158,8 @@ export class Run {
       return this.#call(
         name,
         () => this.#job.run(name, target, child.key),
-        (got) => checkChildOutcome(ledger, child, got.type === 'gets' ? 'returns' : 'throws', got.text),
+        (got) =>
+          checkChildOutcome(ledger, child, got.type === 'gets' ? 'returns' : 'throws', got.text),
       )
     }
     const jobs = children.map(({ key }) => ({ data: key }))
@@ -165,7 +167,12 @@ export class Run {
       const outcomes = await this.#job.runAll(name, target, jobs)
       for (const [at, child] of children.entries()) {
         const one = outcomes[at]!
-        checkChildOutcome(ledger, child, one.status === 'fulfilled' ? 'returns' : 'throws', textOf(one))
+        checkChildOutcome(
+          ledger,
+          child,
+          one.status === 'fulfilled' ? 'returns' : 'throws',
+          textOf(one),
+        )
       }
       return `[${outcomes.map(textOf).join()}]`
     })

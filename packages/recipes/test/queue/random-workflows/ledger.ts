@@ -99,7 +99,8 @@ export class Ledger {
   constructor({ workflows }: Plan, clock: { readonly nowMs: number }) {
     this.#clock = clock
     this.#startMs = clock.nowMs
-    for (const one of workflows) this.jobs.set(one.id, new JobRecord(one.id, one.tree, 'orders', one))
+    for (const one of workflows)
+      this.jobs.set(one.id, new JobRecord(one.id, one.tree, 'orders', one))
   }
 
   /** The virtual time since the start of the round. */
@@ -116,7 +117,8 @@ export class Ledger {
 
   /** Adds a line to the trace of a job, or without one to that of every job. */
   note(job: JobRecord | undefined, text: string): void {
-    if (this.violation === undefined) this.#notes.push({ ms: this.nowMs, text, ...(job && { job }) })
+    if (this.violation === undefined)
+      this.#notes.push({ ms: this.nowMs, text, ...(job && { job }) })
   }
 
   violate(job: JobRecord | undefined, rule: string, message: string): void {

@@ -28,7 +28,9 @@ export class Operator {
       const added = jobs.splice(0, jobsPerAdd)
       await this.#reliable
         .queue('orders')
-        .addAll(added.map(({ key, workflow }) => ({ id: key, data: key, delayMs: workflow.delayMs })))
+        .addAll(
+          added.map(({ key, workflow }) => ({ id: key, data: key, delayMs: workflow.delayMs })),
+        )
       for (const job of added) {
         job.id = job.key
         this.#sendEarlySignals(job)
@@ -71,7 +73,8 @@ export class Operator {
   async retryFailed(): Promise<boolean> {
     const queue = this.#reliable.queue('orders')
     const failed = [...this.#ledger.jobs.values()].filter(
-      ({ workflow, ending, forgotten }) => workflow.isRetried && ending?.type === 'throws' && !forgotten,
+      ({ workflow, ending, forgotten }) =>
+        workflow.isRetried && ending?.type === 'throws' && !forgotten,
     )
     for (const job of failed) {
       this.#ledger.note(job, 'is retried')

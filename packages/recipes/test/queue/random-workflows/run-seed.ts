@@ -10,7 +10,10 @@ const shownLines = 80
 export async function runSeed(seed: number): Promise<{ failure?: string; jobCount: number }> {
   const plan = drawPlan(seed)
   const round = await runRound(plan)
-  const jobCount = round.ledger.jobs.values().filter(({ id }) => id !== undefined).toArray().length
+  const jobCount = round.ledger.jobs
+    .values()
+    .filter(({ id }) => id !== undefined)
+    .toArray().length
   if (round.violation === undefined) return { jobCount }
   const smallest = await shrink({ ...round, plan })
   const tree = round.violation.job?.tree

@@ -29,7 +29,8 @@ function* smallerPlans({ plan, violation }: Failure): Generator<Plan> {
   const { workflows, faults } = plan
   const culprit = violation?.job?.workflow
   if (culprit && workflows.length > 1) yield { ...plan, workflows: [culprit] }
-  for (const fewer of shorterLists(workflows)) if (fewer.length > 0) yield { ...plan, workflows: fewer }
+  for (const fewer of shorterLists(workflows))
+    if (fewer.length > 0) yield { ...plan, workflows: fewer }
   for (const fewer of shorterLists(faults)) yield { ...plan, faults: fewer }
   if (plan.lossRate > 0) yield { ...plan, lossRate: 0 }
   for (const [at, workflow] of workflows.entries())
@@ -60,5 +61,6 @@ function* smallerTrees(tree: Tree): Generator<Tree> {
   if (tree.type !== 'try' && parts.length > 1)
     for (const at of parts.keys()) yield { ...tree, parts: parts.toSpliced(at, 1) }
   for (const [at, part] of parts.entries())
-    for (const smaller of smallerTrees(part)) yield { ...tree, parts: parts.with(at, smaller) } as Tree
+    for (const smaller of smallerTrees(part))
+      yield { ...tree, parts: parts.with(at, smaller) } as Tree
 }

@@ -18,7 +18,11 @@ export class Tasks {
     this.count += 1
     void task()
       .catch((error: unknown) =>
-        this.#ledger.violate(undefined, 'no call of the test fails', String((error as Error).stack)),
+        this.#ledger.violate(
+          undefined,
+          'no call of the test fails',
+          String((error as Error).stack),
+        ),
       )
       .finally(() => (this.count -= 1))
   }
