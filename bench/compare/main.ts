@@ -11,6 +11,7 @@ import { conclave, releasedConclave } from './systems/conclave.ts'
 import { withContenders } from './lines/contenders.ts'
 import { writeDocuments } from './report/documents.ts'
 import { findEtcd } from './systems/etcd.ts'
+import { compareFanOuts, fanOutLines } from './fan-out/compare-fan-outs.ts'
 import { compareGroups, groupLines } from './groups/compare-groups.ts'
 import { groups } from './lines/all-lines.ts'
 import { compareMemory, memoryLines } from './memory/compare-memory.ts'
@@ -105,6 +106,7 @@ for (const [kind, lines, measure] of [
   ['queues', queueLines, compareQueues],
   ['groups', groupLines, compareGroups],
   ['steps', stepLines, compareSteps],
+  ['fanOuts', fanOutLines, compareFanOuts],
   ['tunnel', tunnelLines, compareTunnel],
   ['scale', scaleLines, compareScale],
   ['requests', groups.flatMap((group) => group.lines), compare],

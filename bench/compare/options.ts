@@ -1,6 +1,7 @@
 /** Reads the command line: `npm run bench -- compare [lines] [options]`. */
 import { parseArgs } from 'node:util'
 import { backlogLines } from './backlog/compare-backlogs.ts'
+import { fanOutLines } from './fan-out/compare-fan-outs.ts'
 import { groupLines } from './groups/compare-groups.ts'
 import { groups, type LineOptions } from './lines/all-lines.ts'
 import { memoryLines } from './memory/compare-memory.ts'
@@ -40,6 +41,7 @@ const lines = [
     ...queueLines,
     ...groupLines,
     ...stepLines,
+    ...fanOutLines,
     ...tunnelLines,
     ...scaleLines,
   ].map(({ name }) => ({
@@ -53,6 +55,7 @@ const sets: Record<string, string[]> = {
   queue: queueLines.map(({ name }) => name),
   groups: groupLines.map(({ name }) => name),
   steps: stepLines.map(({ name }) => name),
+  'fan-out': fanOutLines.map(({ name }) => name),
   tunnel: tunnelLines.map(({ name }) => name),
 }
 

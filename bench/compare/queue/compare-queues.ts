@@ -24,34 +24,45 @@ type Systems = ReadonlyMap<string, QueueSystem>
 const { version } = createRequire(import.meta.url)('bullmq/package.json') as { version: string }
 let queueCount = 0
 
-/** `database` is the address of its PostgreSQL. */
-export async function startConclave(endings: Endings): Promise<QueueSystem & { database: string }> {
+/** Starts conclave-process.ts of the folder. `database` is the address of its PostgreSQL. */
+export async function startConclave<Request = QueueRequest>(
+  endings: Endings,
+  folder = 'queue',
+): Promise<QueueSystem<Request> & { database: string }> {
   let database = ''
-  const joining = (options: ReplicaOptions): QueueRequest<ReplicaOptions> => {
+  const joining = (options: ReplicaOptions): Request | QueueRequest<ReplicaOptions> => {
     database = (options.ensemble as string).replace(/\?.*/, '')
     return { type: 'connect', options }
   }
   const pair = await startPair(
-    await benchLaunch('compare/queue/conclave-process.ts'),
+    await benchLaunch(`compare/${folder}/conclave-process.ts`),
     joining,
     endings,
   )
-  return { ...queueSystemOf(pair), database }
+  return { ...queueSystemOf<Request>(pair), database }
 }
 
-export function queueSystemOf(pair: readonly Member<QueueRequest<ReplicaOptions>>[]): QueueSystem {
+export function queueSystemOf<Request = QueueRequest>(
+  pair: readonly Member<NoInfer<Request> | QueueRequest<ReplicaOptions>>[],
+): QueueSystem<Request> {
   return {
     about: `Conclave on Node.js ${process.versions.node}, two replicas on PostgreSQL with fsync`,
-    processes: [pair[0] as QueueProcess, pair[1] as QueueProcess],
+    processes: [pair[0]!, pair[1]!],
     holderPids: pair.map((one) => one.process.pid),
   }
 }
 
-async function startBullMq(endings: Endings): Promise<QueueSystem> {
+/** Starts bullmq-process.ts of the folder. */
+export async function startBullMq<Request = QueueRequest>(
+  endings: Endings,
+  folder = 'queue',
+): Promise<QueueSystem<Request>> {
   let redisPid = 0
   const options = await startDurableRedis(endings, (pid) => (redisPid = pid))
-  const start = async (): Promise<QueueProcess> => {
-    const one = await startScript<QueueRequest<typeof options>>('compare/queue/bullmq-process.ts')
+  const start = async (): Promise<QueueProcess<Request>> => {
+    const one = await startScript<Request | QueueRequest<typeof options>>(
+      `compare/${folder}/bullmq-process.ts`,
+    )
     endings.push(() => one.kill())
     await one.ask({ type: 'connect', options })
     return one

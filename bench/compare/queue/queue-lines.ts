@@ -5,13 +5,13 @@ import { anonymousMibOf } from '../../processes.ts'
 import type { Unit } from '../report/rows.ts'
 import { concurrency, machineMs, type QueueRequest, type Tally } from './queue-process.ts'
 
-export interface QueueProcess {
-  ask<Answer>(request: QueueRequest): Promise<Answer>
+export interface QueueProcess<Request = QueueRequest> {
+  ask<Answer>(request: Request): Promise<Answer>
 }
 
-export interface QueueSystem {
+export interface QueueSystem<Request = QueueRequest> {
   readonly about: string
-  readonly processes: readonly [QueueProcess, QueueProcess]
+  readonly processes: readonly [QueueProcess<Request>, QueueProcess<Request>]
   /** The processes that each hold all jobs. */
   readonly holderPids: readonly number[]
 }

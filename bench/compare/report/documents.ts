@@ -16,6 +16,7 @@ export function writeDocuments({
   queues,
   groups,
   steps,
+  fanOuts,
   tunnel,
   memory,
 }: Results): void {
@@ -29,6 +30,7 @@ export function writeDocuments({
   if (queues !== undefined) replaceTable('<!-- Written by bench compare: queues -->\n\n', queues)
   if (groups !== undefined) replaceTable('<!-- Written by bench compare: groups -->\n\n', groups)
   if (steps !== undefined) replaceTable('<!-- Written by bench compare: steps -->\n\n', steps)
+  if (fanOuts !== undefined) replaceTable('<!-- Written by bench compare: fan-out -->\n\n', fanOuts)
   if (tunnel !== undefined)
     replaceTable('<!-- Written by bench compare: tunnel -->\n\n', tunnel, figures)
   if (memory !== undefined) replaceTable('<!-- Written by bench compare: memory -->\n\n', memory)

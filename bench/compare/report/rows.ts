@@ -32,6 +32,7 @@ export interface Results {
   queues?: Comparison
   groups?: Comparison
   steps?: Comparison
+  fanOuts?: Comparison
   tunnel?: Comparison
   scale?: Comparison
   memory?: Comparison

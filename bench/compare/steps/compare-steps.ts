@@ -20,7 +20,9 @@ interface StepLine {
 }
 
 /** `prepare` runs between the adds and the start of the workers. */
-type Contender = QueueSystem & { readonly prepare?: () => Promise<unknown> }
+type Contender<Request = QueueRequest> = QueueSystem<Request> & {
+  readonly prepare?: () => Promise<unknown>
+}
 
 export const stepLines: readonly StepLine[] = [
   { name: 'steps-10', jobCount: 3_000, slots: 10 },
@@ -29,9 +31,16 @@ export const stepLines: readonly StepLine[] = [
 const warmUpLine = { jobCount: 500, slots: 10 }
 let queueCount = 0
 
-async function startDbos(database: string, endings: Endings): Promise<Contender> {
-  const start = async (): Promise<QueueProcess> => {
-    const one = await startScript<QueueRequest<string>>('compare/steps/dbos-process.ts')
+/** Starts dbos-process.ts of the folder. */
+export async function startDbos<Request = QueueRequest>(
+  database: string,
+  endings: Endings,
+  folder = 'steps',
+): Promise<Contender<Request>> {
+  const start = async (): Promise<QueueProcess<Request>> => {
+    const one = await startScript<Request | QueueRequest<string>>(
+      `compare/${folder}/dbos-process.ts`,
+    )
     endings.push(() => one.kill())
     await one.ask({ type: 'connect', options: database })
     return one

@@ -1,16 +1,9 @@
-/**
- * A service whose jobs are workflows of DBOS, with three steps. It polls its queue every 10 ms, because the default of a
- * second would leave its slots empty.
- */
-import { createRequire } from 'node:module'
-import type * as Sdk from '@dbos-inc/dbos-sdk'
+/** A service whose jobs are workflows of DBOS, with three steps. */
 import { serveQueue, type BenchJob, type Payload } from '../queue/queue-process.ts'
 import { threeSteps } from '../queue/three-steps.ts'
+import { DBOS, launchDbos, pollingIntervalMs } from './dbos.ts'
 
 type Perform = (data: Payload) => Promise<void>
-
-// It cannot be bundled, because it requires optional packages that are not installed.
-const { DBOS } = createRequire(import.meta.url)('@dbos-inc/dbos-sdk') as typeof Sdk
 
 /** DBOS starts a workflow as soon as it is enqueued. So the first ones wait here, until the backlog is complete. */
 let gate = Promise.withResolvers<Perform>()
@@ -22,17 +15,10 @@ const workflow = DBOS.registerWorkflow(
 )
 
 serveQueue(async (systemDatabaseUrl: string) => {
-  DBOS.setConfig({
-    name: 'bench',
-    systemDatabaseUrl,
-    systemDatabasePoolSize: 32,
-    executorID: String(process.pid),
-    logLevel: 'error',
-  })
-  await DBOS.launch()
+  await launchDbos(systemDatabaseUrl)
   return (queueName, { slots }) => {
     gate = Promise.withResolvers()
-    const options = { workerConcurrency: slots, minPollingIntervalMs: 10 }
+    const options = { workerConcurrency: slots, minPollingIntervalMs: pollingIntervalMs }
     const registered = DBOS.registerQueue(queueName, options)
     const add = async ({ data }: BenchJob): Promise<unknown> => {
       await registered
