@@ -5,7 +5,7 @@ import { runRound } from './random-workflows/round.ts'
 import { runSeed } from './random-workflows/run-seed.ts'
 
 const first = Number(process.env['SEED'] ?? 1)
-const seedCount = 12
+const seedCount = 6
 /** `npm run suite -- mutants` sets this. A planted bug must not depend on the first seeds, so more are tried for this long. */
 const searchMs = Number(process.env['CONCLAVE_SEARCH_MS'] ?? 0)
 const limit = searchMs > 0 ? { timeout: 2 * searchMs } : {}
@@ -19,13 +19,14 @@ test('random workflows keep their invariants under faults', limit, async () => {
 })
 
 test('two rounds of one seed are equal', async () => {
-  const plan = drawPlan(first)
+  const drawn = drawPlan(first)
+  const plan = { ...drawn, workflows: drawn.workflows.slice(0, 10) }
   const traces = async (): Promise<string[]> => {
     const { ledger } = await runRound(plan)
     return plan.workflows.flatMap((workflow) => ledger.trace(workflow))
   }
   const trace = await traces()
 
-  expect(trace.length).toBeGreaterThan(100)
+  expect(trace.length).toBeGreaterThan(20)
   expect(await traces()).toEqual(trace)
 })

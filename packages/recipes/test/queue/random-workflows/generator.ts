@@ -1,5 +1,5 @@
 /** Draws the plan of a seed. */
-import { seededEntropy } from '../../seeded-entropy.ts'
+import { entropyFor } from './entropy.ts'
 import {
   ownNodes,
   queueNames,
@@ -19,18 +19,17 @@ const startsMs = 3_000
 const durationsMs = [0, 0, 2, 5, 20, 100, 100, 400, 1_500]
 
 export function drawPlan(seed: number): Plan {
-  return new Generator(seed).plan()
+  return new PlanGenerator(seed).plan()
 }
 
-class Generator {
+class PlanGenerator {
   readonly #seed: number
   readonly #fraction: () => number
   #nameCount = 0
 
   constructor(seed: number) {
     this.#seed = seed
-    // Neighbouring seeds would begin with nearly the same numbers.
-    this.#fraction = seededEntropy(Math.imul(seed, 0x9e3779b1)).fraction
+    this.#fraction = entropyFor('plan', seed).fraction
   }
 
   plan(): Plan {

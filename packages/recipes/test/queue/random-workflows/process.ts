@@ -4,7 +4,7 @@ import { join, type App, type Queue, type QueueJob } from 'conclave/recipes'
 import type { TestEnsemble } from 'conclave/testing'
 import { losingReplies, type Fate } from '../../lost-replies.ts'
 import { hang } from '../../members-of.ts'
-import { seededEntropy } from '../../seeded-entropy.ts'
+import { entropyFor } from './entropy.ts'
 import { checkReport } from './final-checks.ts'
 import type { Ledger } from './ledger.ts'
 import { defaultAttempts, queueNames, type QueueName } from './plan.ts'
@@ -30,8 +30,8 @@ export class Process {
     this.#ledger = ledger
   }
 
-  async start(seed: number, lossRate: number): Promise<this> {
-    const losses = seededEntropy(~seed)
+  async start(lossRate: number): Promise<this> {
+    const losses = entropyFor(`losses of ${this.name}`, this.#group.seed)
     const fate = (): Fate => {
       // The write is sent first.
       this.#diesAtWrite?.resolve()
@@ -48,7 +48,7 @@ export class Process {
     this.#app = await join(connect, '/shop', {
       id: this.name,
       clock: this.#group.clock,
-      entropy: seededEntropy(seed),
+      entropy: entropyFor(this.name, this.#group.seed),
       onError: (error, work) => this.isDead || checkReport(this.#ledger, this, error, work),
     })
     return this

@@ -23,10 +23,8 @@ export async function runRound(plan: Plan): Promise<Round> {
   const ledger = new Ledger(plan, group)
   const tasks = new Tasks(group.clock, ledger)
   let processCount = 0
-  const start = (name: string, lossRate: number): Promise<Process> => {
-    const seed = Math.imul(plan.seed * 64 + (processCount += 1), 0x85ebca6b)
-    return new Process(`${name}${processCount}`, group, ledger).start(seed, lossRate)
-  }
+  const start = (name: string, lossRate: number): Promise<Process> =>
+    new Process(`${name}${(processCount += 1)}`, group, ledger).start(lossRate)
   const observer = await start('observer', 0)
   const operator = new Operator(ledger, tasks, observer, await start('sender', plan.lossRate))
   const startWorker = async (): Promise<Process> => {
