@@ -47,7 +47,7 @@ export function queueSystemOf<Request = QueueRequest>(
 ): QueueSystem<Request> {
   return {
     about: `Conclave on Node.js ${process.versions.node}, two replicas on PostgreSQL with fsync`,
-    processes: [pair[0]!, pair[1]!],
+    processes: [pair[0] as QueueProcess<Request>, pair[1] as QueueProcess<Request>],
     holderPids: pair.map((one) => one.process.pid),
   }
 }

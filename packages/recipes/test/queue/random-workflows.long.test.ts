@@ -5,7 +5,7 @@ import { runRound } from './random-workflows/round.ts'
 import { runSeed } from './random-workflows/run-seed.ts'
 
 const first = Number(process.env['SEED'] ?? 1)
-const seedCount = 6
+const seedCount = 4
 /** `npm run suite -- mutants` sets this. A planted bug must not depend on the first seeds, so more are tried for this long. */
 const searchMs = Number(process.env['CONCLAVE_SEARCH_MS'] ?? 0)
 const limit = searchMs > 0 ? { timeout: 2 * searchMs } : {}

@@ -1,4 +1,5 @@
 /** Draws the plan of a seed. */
+import type { Entropy } from 'conclave/recipes'
 import { entropyFor } from './entropy.ts'
 import {
   ownNodes,
@@ -24,12 +25,12 @@ export function drawPlan(seed: number): Plan {
 
 class PlanGenerator {
   readonly #seed: number
-  readonly #fraction: () => number
+  readonly #entropy: Entropy
   #nameCount = 0
 
   constructor(seed: number) {
     this.#seed = seed
-    this.#fraction = entropyFor('plan', seed).fraction
+    this.#entropy = entropyFor('plan', seed)
   }
 
   plan(): Plan {
@@ -134,10 +135,10 @@ class PlanGenerator {
   }
 
   #below(limit: number): number {
-    return Math.floor(this.#fraction() * limit)
+    return Math.floor(this.#entropy.fraction() * limit)
   }
 
   #chance(probability: number): boolean {
-    return this.#fraction() < probability
+    return this.#entropy.fraction() < probability
   }
 }

@@ -42,7 +42,7 @@ export class Run {
 
   async perform(): Promise<string> {
     const record = this.#record
-    if (this.#isOver) return hang()
+    if (this.#isOver()) return hang()
     this.#ledger.note(record, `runs in ${this.#process.name}`)
     checkStart(this.#ledger, record, this.#job.id)
     if (record.history.length === 0) this.#operator.onFirstRun(record)
@@ -58,7 +58,7 @@ export class Run {
     }
   }
 
-  get #isOver(): boolean {
+  #isOver(): boolean {
     return this.#hasEnded || this.#process.isDead || this.#forgotten !== this.#record.forgotten
   }
 
@@ -184,7 +184,7 @@ export class Run {
     begin: () => Promise<string>,
     check?: (outcome: JobEvent) => unknown,
   ): Promise<string> {
-    if (this.#isOver) return hang()
+    if (this.#isOver()) return hang()
     this.#see({ type: 'calls', name, text: '' })
     const [settled] = await Promise.allSettled([begin()])
     const type = settled.status === 'fulfilled' ? 'gets' : 'catches'
@@ -193,14 +193,14 @@ export class Run {
       check?.(outcome)
       if ((this.#newOutcomeCount += 1) === this.#record.workflow.replayAfter) this.#forceReplay()
     }
-    if (this.#isOver) return hang()
+    if (this.#isOver()) return hang()
     if (settled.status === 'rejected') throw settled.reason
     return settled.value
   }
 
   /** Returns true if no run has seen this before. */
   #see(event: JobEvent): boolean {
-    if (this.#isOver) return false
+    if (this.#isOver()) return false
     this.#eventCount += 1
     const isNew = this.#eventCount > this.#record.history.length
     if (isNew) this.#ledger.note(this.#record, formatEvent(event))

@@ -40,7 +40,7 @@ export class Process {
       return fraction < lossRate / 3 ? 'request-lost' : 'reply-lost'
     }
     const connect = async (): Promise<Session> => {
-      if (this.isDead) return hang()
+      if (this.isDead) await hang()
       this.#session = await this.#group.peer(1).session()
       if (this.isDead) return this.#session.close().then(hang)
       return losingReplies(this.#session, fate)
