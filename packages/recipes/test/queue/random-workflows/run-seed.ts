@@ -1,8 +1,8 @@
 /** Runs the workflows of one seed, and explains a failure. */
 import { drawPlan } from './generator.ts'
 import { formatPlan, formatTree } from './plan.ts'
-import { runRound } from './round.ts'
-import { shrink, type Failure } from './shrink.ts'
+import { runRound, type Round } from './round.ts'
+import { shrink } from './shrink.ts'
 
 const shownLines = 80
 
@@ -16,24 +16,23 @@ export async function runSeed(seed: number): Promise<{ failure?: string; jobCoun
     .toArray().length
   if (round.violation === undefined) return { jobCount }
   const smallest = await shrink({ ...round, plan })
+  const { workflows } = smallest.plan
+  const culprit = smallest.violation?.job?.workflow
+  const shown = culprit ? [culprit] : workflows
   const tree = round.violation.job?.tree
   const failure = [
     `seed ${seed}, ${headline(round)}`,
     ...(tree ? [formatTree(tree, '  ')] : []),
     `\nShrunk, ${headline(smallest)}`,
-    formatPlan(smallest.plan),
-    '',
-    ...traceOf(smallest).slice(-shownLines),
+    formatPlan({ ...smallest.plan, workflows: shown }),
+    `and ${workflows.length - shown.length} other workflows\n`,
+    ...smallest.ledger.trace(shown[0]).slice(-shownLines),
     `\nRepeat with: npm run suite -- sim:workflows --first ${seed} --seeds 1`,
   ]
   return { failure: failure.join('\n'), jobCount }
 }
 
-function headline({ violation }: Pick<Failure, 'violation'>): string {
+function headline({ violation }: Round): string {
   const { job, rule, message } = violation!
   return `${job ? `job ${job.key}` : 'the round'} breaks "${rule}": ${message}`
-}
-
-function traceOf({ ledger, violation, plan }: Failure): string[] {
-  return ledger.trace(violation?.job?.workflow ?? plan.workflows[0])
 }

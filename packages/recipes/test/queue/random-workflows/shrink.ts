@@ -2,19 +2,20 @@
 import type { Plan, Tree, Workflow } from './plan.ts'
 import { runRound, type Round } from './round.ts'
 
-const maxRounds = 200
+/** In real time, so that the failure is shown well before the time limit of a test. */
+const shrinkingMs = 30_000
 
-export interface Failure extends Round {
+interface Failure extends Round {
   readonly plan: Plan
 }
 
 export async function shrink(failure: Failure): Promise<Failure> {
   let smallest = failure
-  let roundCount = 0
+  const endMs = performance.now() + shrinkingMs
   for (let hasShrunk = true; hasShrunk;) {
     hasShrunk = false
     for (const plan of smallerPlans(smallest)) {
-      if ((roundCount += 1) > maxRounds) return smallest
+      if (performance.now() > endMs) return smallest
       const round = await runRound(plan)
       hasShrunk = round.violation?.rule === failure.violation?.rule
       if (!hasShrunk) continue
@@ -28,7 +29,15 @@ export async function shrink(failure: Failure): Promise<Failure> {
 function* smallerPlans({ plan, violation }: Failure): Generator<Plan> {
   const { workflows, faults } = plan
   const culprit = violation?.job?.workflow
-  if (culprit && workflows.length > 1) yield { ...plan, workflows: [culprit] }
+  if (culprit && workflows.length > 1) {
+    const alone = { ...plan, workflows: [culprit] }
+    yield alone
+    // The others have only shifted its times, as another seed or cancel may do.
+    for (const [at, ms] of [0, 0, 0, 0, 2, 5, 10, 20, 50, 100].entries()) {
+      const cancelMs = culprit.cancelMs === undefined ? undefined : culprit.cancelMs + ms
+      yield { ...alone, seed: plan.seed + at + 1, workflows: [{ ...culprit, cancelMs }] }
+    }
+  }
   for (const fewer of shorterLists(workflows))
     if (fewer.length > 0) yield { ...plan, workflows: fewer }
   for (const fewer of shorterLists(faults)) yield { ...plan, faults: fewer }
