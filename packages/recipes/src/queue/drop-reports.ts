@@ -37,8 +37,9 @@ export class DropReports {
   /** Notes signals that were accepted for a job, and have ended with it. */
   addSignals(id: string, count: number): void {
     const { what, host } = this.#state
-    const message = `job ${id} of ${what} has ended or was replaced, and no wait has taken ${count} of its signals, which are lost: to keep them, let the job throw restart()`
-    host.onError(asNotice(new CoordinationError('ABORTED', message)), what)
+    const name = `job ${id} of ${what}`
+    const message = `${name} has ended or was replaced, and no wait has taken ${count} of its signals, which are lost: to keep them, let the job throw restart()`
+    host.onError(asNotice(new CoordinationError('ABORTED', message)), name)
   }
 
   #reportHistory({ job }: JobRecord): void {

@@ -52,3 +52,17 @@ export async function entriesOf(app: App): Promise<string[]> {
   )
   return znodes.map(({ path }) => path).filter((path) => /\.\d+$/.test(path))
 }
+
+/** Returns the paths of all homes, families and outcomes of the app. */
+export async function familiesOf(app: App): Promise<string[]> {
+  const znodes = await Array.fromAsync((await app.session()).scan('/shop', { depth: 'subtree' }))
+  return znodes.map(({ path }) => path).filter((path) => layout.familyAt(path) !== undefined)
+}
+
+export function codeOf(error: unknown): unknown {
+  return (error as { code?: unknown }).code
+}
+
+export function fail(message: string, fields?: object): never {
+  throw Object.assign(new Error(message), fields)
+}

@@ -152,7 +152,7 @@ test('a queue that is full of steps saves results and takes awaited signals, and
   )
   await group.advance(100_000)
   expect(begun).toEqual([0, 1])
-  expect(errors.map(String)).toEqual([expect.stringContaining('wait at their first step')])
+  expect(errors.map(String)).toEqual([expect.stringContaining('wait before their next step')])
   await expect(queue.signal('j2', 'go')).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
   expect(await queue.signal('j0', 'go')).toBe(true)
   await group.advance(31_000)

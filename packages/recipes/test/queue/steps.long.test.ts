@@ -60,7 +60,7 @@ test('a step returns the same value in its first run and in a replay', async () 
       await job.step<unknown>('b', () => undefined),
     ])
     receipt.items.pop()
-    await job.sleep('c', 0)
+    await job.sleep('c', 100)
   })
   await queue.run(1)
   const expected = [Object.prototype, { at: new Date(7), items: [1n, undefined] }, undefined]
@@ -87,7 +87,7 @@ test('the first signal of a name counts, whether it comes before, during or afte
   await group.advance(100)
   answers.push(await sender.signal('a', 'other'))
 
-  expect(answers).toEqual([true, true, false, true, false])
+  expect(answers).toEqual([true, false, false, true, false])
   expect((await queue.get('a'))?.result).toEqual([
     { timedOut: false, value: 1 },
     { timedOut: false, value: 3 },
@@ -123,7 +123,7 @@ test('a signal wakes its job at any moment of the suspension', async () => {
   for (let ms = 0; ms < 6; ms += 0.125) expect(await queue.run(ms, { timeoutMs: 3_000 })).toBe(ms)
 })
 
-test('each step has all attempts, its error cannot be caught, and retry() keeps the steps before it', async () => {
+test('each step has all attempts, and retry() keeps the steps before it', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   const queue = app.queue('q')
@@ -136,7 +136,7 @@ test('each step has all attempts, its error cannot be caught, and retry() keeps 
           runs.push(name)
           if (failures[name]-- > 0) throw new Error(`no ${name}`)
         }
-        await job.step(name, run).catch(() => undefined)
+        await job.step(name, run)
       }
     },
     { retry: { attempts: 2, backoffMs: 10 }, onFailed: (_, { message }) => runs.push(message) },
@@ -279,8 +279,19 @@ const mistakes: Record<string, (job: QueueJob, app: App) => Promise<unknown>> = 
     }
     await Promise.all([job.waitFor('a', { timeoutMs: dayMs }), ask()])
   },
-  'returned before the end of sleep "a"': (job) =>
-    Promise.race([job.sleep('a', dayMs), job.step('b', () => 1)]),
+  'sleep "a" was still open': (job) => (void job.sleep('a', dayMs), job.step('b', () => 1)),
+  'sleep "a" was called inside the function of update()': async (job, app) =>
+    (await app.value('v', { initial: 0 })).update(() => job.sleep('a', 1).then(() => 1)),
+  'waitFor "a" was called inside the loader of getOrSet()': (job, app) =>
+    app.map('m').getOrSet('k', () => job.waitFor('a', wait)),
+  'for which waitFor "a" still waits': (job) =>
+    Promise.all([job.waitFor('a', wait), job.waitFor('b', { ...wait, signals: ['a'] })]),
+  retries: (job) => job.step('a', () => 1, { retries: 3 } as never),
+  'step "a" has thrown restart()': (job) => job.step('a', () => Promise.reject(job.restart(1))),
+  'run "a" got a string as its queue': (job) => job.run('a', 'q' as never, 1),
+  'the child at index 1 is invalid': (job, app) =>
+    job.runAll('a', app.queue('q'), [{ data: 1 }, { data: 2, priority: 0.5 }]),
+  'has 10001 jobs': (job, app) => job.runAll('a', app.queue('q'), numbered(10_001)),
   'step "s1000" is one too many': (job) => many(1_001, (name) => job.step(name, () => 1)),
   'waitFor "s250" is one too many': (job) => many(251, (name) => job.waitFor(name, wait)),
   'step "s2" cannot be saved': (job) => many(3, (name) => job.step(name, () => 'x'.repeat(4e5))),

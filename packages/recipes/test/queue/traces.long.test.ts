@@ -215,3 +215,18 @@ test.each([0, 1])('a span processor that throws fails no job (%i)', async (remai
 
   expect([await app.queue('q').run(0), errors]).toEqual([1, []])
 })
+
+test('a child continues the trace of its parent', async () => {
+  const spans = registerSdk()
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOn(group, 1)
+  app.queue('parts').work(() => 7)
+  app.queue('q').work((job) => job.run('a', app.queue('parts'), 1))
+  await inSpan('POST /orders', () => app.queue('q').run(1))
+  expect(treeOf(spans).slice(1, 5)).toEqual([
+    '  send q',
+    expect.stringMatching(/^ {4}process q/),
+    '      send parts',
+    '        process parts, done',
+  ])
+})

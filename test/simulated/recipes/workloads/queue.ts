@@ -15,7 +15,7 @@ import { addOne, dataOf, dayMs, produce } from '../queue/producers.ts'
 import { addInTransaction } from '../queue/transactions.ts'
 import { Workflows } from '../queue/workflows.ts'
 import { drawRules, ignore, type World } from '../queue/world.ts'
-import { eachSession, type Member, type Recipe, type Run, type Workload } from '../recipe.ts'
+import { type Member, type Recipe, type Run, type Workload } from '../recipe.ts'
 
 /** From the end of the faults until `World.tamed`. */
 const tameMs = 15_000

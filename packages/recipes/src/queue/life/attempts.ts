@@ -2,7 +2,7 @@
 import type { RecordedError } from '../../support/recorded-error.ts'
 import type { Job, RetryRules } from '../format/job-batch.ts'
 import { eventCountOf, isCancelDue, savedCountOf, type QueueStep } from '../format/step-log.ts'
-import { withoutUndecided, withUndecided } from './errors.ts'
+import { withUndecided } from './errors.ts'
 import { isAtHook, isFinished, phaseOf } from './phase.ts'
 import { keepFailedMs } from './retention.ts'
 
@@ -34,8 +34,8 @@ export type End =
     }
   /** The worker has lost the job while its function ran. That counts as a crash, which fails the job if it `isLast`. */
   | { readonly type: 'interrupted'; readonly error: RecordedError; readonly isLast: boolean }
-  /** The function has thrown `later`, perhaps in answer to the saved errors from `undecided` on. */
-  | { readonly type: 'postponed'; readonly dueMs: number; readonly undecided?: number | undefined }
+  /** The function has thrown `later`. */
+  | { readonly type: 'postponed'; readonly dueMs: number }
   /** All calls of the function wait, until `dueMs` or an event beyond `eventCount`. One may be a step that has failed so often. */
   | {
       readonly type: 'suspended'
@@ -153,13 +153,8 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
     }
     case 'interrupted':
       return crashed(running, end.error, now)
-    case 'postponed': {
-      const log =
-        end.undecided === undefined
-          ? job.log
-          : withoutUndecided(withUndecided(job.log, end.undecided))
-      return { ...uncounted(running), ...dueAt(end.dueMs), log }
-    }
+    case 'postponed':
+      return { ...uncounted(running), ...dueAt(end.dueMs) }
     case 'suspended': {
       const idle = { ...uncounted(running), deaths: undefined, step: end.step, error: end.error }
       const dueMs =
@@ -180,7 +175,11 @@ export function hasFailed(job: Job, claim: Job): boolean {
 }
 
 /** Turns the suspension of a job into its failure. That attempt counts after all. */
-export function failedLate(job: Job, error: RecordedError, now: Circumstances): Job {
+export function failedLate(
+  job: Job,
+  { error }: Extract<End, { type: 'failed' }>,
+  now: Circumstances,
+): Job {
   return failed({ ...job, attempts: attemptOf(job) + 1 }, error, now)
 }
 

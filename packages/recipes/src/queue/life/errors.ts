@@ -26,7 +26,7 @@ export function withUndecided(
 }
 
 /** Forgets the errors that the function has done nothing about, so that their calls run again. A cancellation is such an error. */
-export function withoutUndecided(log: StepLog | undefined): StepLog | undefined {
+function withoutUndecided(log: StepLog | undefined): StepLog | undefined {
   if (log?.mayForget !== true) return log
   const { decided = 0, count, forgotten = [], cancel } = log
   const earlier = forgotten.filter(([, to]) => to < decided)

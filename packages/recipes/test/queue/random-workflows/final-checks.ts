@@ -15,6 +15,8 @@ const leftovers = /^\/shop\/(families\/[^/]+|queues\/[^/]+\/data\/\d+)\/./
 export function checkReport(ledger: Ledger, process: Process, error: unknown, work: string): void {
   const text = textOfError(error)
   if (plannedErrors.test(text)) return
+  // A forced replay can follow a caught error.
+  if (text.includes('has thrown later() after it caught')) return
   const job = ledger.jobs.values().find(({ id, queue }) => work === `job ${id} of queue ${queue}`)
   // It may have ended with signals that no wait has taken.
   if (job !== undefined && job.signals.size > 0 && /\bsignals?\b/.test(text)) return

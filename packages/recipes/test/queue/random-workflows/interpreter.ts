@@ -140,7 +140,7 @@ export class Run {
       const waitFor = async (): Promise<string> => {
         this.#operator.sendSignals(this.#record, wait)
         const result = await this.#job.waitFor<string>(name, options)
-        return result.timedOut ? 'timeout' : `${result.signal}=${result.value}`
+        return result.timedOut ? 'timeout' : `${result.signal ?? name}=${result.value}`
       }
       const check = ({ text }: JobEvent) =>
         text === 'timeout' && this.#checkDeadline(name, timeoutMs)

@@ -1,7 +1,7 @@
 /** One process of the service, from its `join` to its death. */
 import type { Session } from 'conclave'
 import { join, type App, type Queue, type QueueJob } from 'conclave/recipes'
-import type { TestEnsemble } from 'conclave/testing'
+import type { TestEnsemble } from '@conclave/testing'
 import { losingReplies, type Fate } from '../../lost-replies.ts'
 import { hang } from '../../members-of.ts'
 import { entropyFor } from './entropy.ts'

@@ -1,5 +1,5 @@
 /** Runs a plan on an ensemble of its own, in virtual time. */
-import { ensemble } from 'conclave/testing'
+import { ensemble } from '@conclave/testing'
 import { inflict } from './faults.ts'
 import { checkEndings, findLeftovers, isDrained } from './final-checks.ts'
 import { Run } from './interpreter.ts'
