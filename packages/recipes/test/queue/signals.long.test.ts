@@ -76,7 +76,10 @@ test.each(['signal', 'cancel'] as const)(
         method === 'cancel' ? queue.cancel(id, limits) : queue.signal(id, 'go', 1, limits)
       const timeout = new AbortController()
       const aborting = group.clock.sleep(eighths / 8).then(() => timeout.abort())
-      const [isStored] = await Promise.all([call({ signal: timeout.signal }).catch(() => false), aborting])
+      const [isStored] = await Promise.all([
+        call({ signal: timeout.signal }).catch(() => false),
+        aborting,
+      ])
       if (isStored) continue
       await group.advance(100)
       if ((await queue.get(id)) === undefined) answers.add(await call())

@@ -23,16 +23,29 @@ class Order {
 }
 
 test('the type of a copy is that of the value that is decoded', () => {
-  const copy: Stored<Order> = { at: new Date(7), prices: ['1.50'], pair: [1, '1.50'], note: null, extra: { a: [1] } }
+  const copy: Stored<Order> = {
+    at: new Date(7),
+    prices: ['1.50'],
+    pair: [1, '1.50'],
+    note: null,
+    extra: { a: [1] },
+  }
   const to = { what: 'an order', maxBytes: 1_000, remedy: '' }
   expect(unpackValue(packValue(new Order(), to))).toEqual(copy)
 })
 
 test('a result that cannot be stored, and a signal that the queue does not name, do not compile', () => {
-  const use = async (job: QueueJob<string, { paid: number }>, queue: Queue<string, void, { paid: number }>) => {
-    expectTypeOf(await job.step('a', () => Promise.resolve(new Order()))).toEqualTypeOf<Stored<Order>>()
+  const use = async (
+    job: QueueJob<string, { paid: number }>,
+    queue: Queue<string, void, { paid: number }>,
+  ) => {
+    expectTypeOf(await job.step('a', () => Promise.resolve(new Order()))).toEqualTypeOf<
+      Stored<Order>
+    >()
     expectTypeOf(await job.step<unknown>('b', () => new Map())).toBeUnknown()
-    expectTypeOf((await job.waitFor('paid', { timeoutMs: 1 })).value).toEqualTypeOf<number | undefined>()
+    expectTypeOf((await job.waitFor('paid', { timeoutMs: 1 })).value).toEqualTypeOf<
+      number | undefined
+    >()
     // @ts-expect-error A set loses its content.
     await job.step('c', () => ({ rows: [{ tags: new Set<string>() }] }))
     // @ts-expect-error A response does too.

@@ -33,7 +33,7 @@ function argumentsOf(name: Name, claim: Job, end: End, flag: boolean): unknown[]
     claim: [claim, 'worker', { attempts: flag ? 1 : 3, backoffMs: 1, maxBackoffMs: 1 }, 0],
     end: [claim, claim, end, now],
     crash: [claim, now],
-    failLate: [claim, { type: 'failed', error }, now],
+    failLate: [claim, { error, ...now }],
     noteGone: [claim, 'worker', Number(flag)],
     report: [claim, 'AA=='],
     update: [claim, 1],

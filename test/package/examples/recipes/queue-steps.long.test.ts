@@ -43,7 +43,10 @@ test('an order is shipped if it is approved, and refunded if it is cancelled', a
 
 test('a step releases its connection after each attempt', async () => {
   await using group = await ensemble({ peers: 1 })
-  await using app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  await using app = await join(group.peer(1), '/shop', {
+    clock: group.clock,
+    onError: () => undefined,
+  })
   let [bookCount, releaseCount] = [0, 0]
   const pool = { connect: () => Promise.resolve({ release: () => (releaseCount += 1) }) }
   const book = (_client: unknown, _data: unknown): Promise<void> =>
@@ -83,7 +86,8 @@ test('an account books each deposit once, through a restart', async () => {
   })
   await accounts.add(0, { id: 'ada', keepMs: 60_000 })
   await accounts.signal('ada', 'deposit', 20, { id: 'transfer-7' })
-  for (let at = 0; at < 120; at++) await accounts.signal('ada', 'deposit', 1, { id: `transfer-${at}` })
+  for (let at = 0; at < 120; at++)
+    await accounts.signal('ada', 'deposit', 1, { id: `transfer-${at}` })
   await accounts.signal('ada', 'close')
   await group.advance(5_000)
 

@@ -46,8 +46,11 @@ export function checkChildren(
   const refusal = (why: string): Error => new CoordinationError('BAD_ARGUMENT', `${key} ${why}`)
   const target = Reflect.get(Object(queue) as object, targetKey) as (() => ChildTarget) | undefined
   if (target?.().state.host !== own.host)
-    throw refusal(`got ${showType(queue)} as its queue: expected one that app.queue() of the worker's app has returned`)
-  if (!Array.isArray(jobs)) throw refusal(`got ${showType(jobs)}: expected an array such as [{ data }]`)
+    throw refusal(
+      `got ${showType(queue)} as its queue: expected one that app.queue() of the worker's app has returned`,
+    )
+  if (!Array.isArray(jobs))
+    throw refusal(`got ${showType(jobs)}: expected an array such as [{ data }]`)
   if (jobs.length > familyLimits.count) {
     const message = `${key} has ${jobs.length} jobs, and the limit is ${familyLimits.count}: give each child several items, or children of its own`
     throw new CoordinationError('LIMIT_EXCEEDED', message)
@@ -59,8 +62,15 @@ export function checkChildren(
     refuseBullMqOptions(job)
     refuseUnknownKeys({ ...job }, childKeys)
     if (state === own && job.key !== undefined && job.key === parent.key)
-      throw new Error('it has the key of its parent, and would wait for that for ever: give it another')
-    return checkJob(job.data, { ...job, group: job.group ?? parent.group }, destination, defaultRetry)
+      throw new Error(
+        'it has the key of its parent, and would wait for that for ever: give it another',
+      )
+    return checkJob(
+      job.data,
+      { ...job, group: job.group ?? parent.group },
+      destination,
+      defaultRetry,
+    )
   }
   const checked = Array.from(jobs, (job: NewJob, at) => {
     try {

@@ -174,12 +174,12 @@ export function hasFailed(job: Job, claim: Job): boolean {
   return isAtHook(claim) ? phaseOf(job) === 'hookFailed' : isFinished(job)
 }
 
+export interface LateFailure extends Circumstances {
+  readonly error: RecordedError
+}
+
 /** Turns the suspension of a job into its failure. That attempt counts after all. */
-export function failedLate(
-  job: Job,
-  { error }: Extract<End, { type: 'failed' }>,
-  now: Circumstances,
-): Job {
+export function failedLate(job: Job, { error, ...now }: LateFailure): Job {
   return failed({ ...job, attempts: attemptOf(job) + 1 }, error, now)
 }
 

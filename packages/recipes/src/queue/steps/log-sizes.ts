@@ -43,7 +43,9 @@ export class LogSizes {
     const { log, parent } = record.job
     if (parent === undefined && savedCountOf(log) === 0) return false
     const isLarge = logWeightOf(log) * this.#count >= this.bytes
-    return (this.bytes <= 2 * maxBytes && (isLarge || parent !== undefined)) || this.isOldest(record)
+    return (
+      (this.bytes <= 2 * maxBytes && (isLarge || parent !== undefined)) || this.isOldest(record)
+    )
   }
 
   /** Returns true for one of the oldest workflows. A job that has saved nothing comes after all that have. */
@@ -52,7 +54,8 @@ export class LogSizes {
     let olderCount = 0
     for (const { batch } of this.#ofBatch.values()) {
       for (const job of batch.jobs) {
-        const isOlder = isNew || (batch.name === place.batch ? job.at < place.at : batch.name < place.batch)
+        const isOlder =
+          isNew || (batch.name === place.batch ? job.at < place.at : batch.name < place.batch)
         if (!isOlder || job.parent?.depth !== own.parent?.depth) continue
         if (savedCountOf(job.log) > 0 && !isFinished(job) && (olderCount += 1) === oldestCount)
           return false

@@ -73,8 +73,17 @@ export class Run {
   }
 
   /** Parks a call, which later continues in its present async context. */
-  parkUntil(call: Call, dueMs: number, resume: () => Promise<void>, retrying?: Parked['retrying']): void {
-    this.parked.park(call, { dueMs, resume: AsyncLocalStorage.bind(resume), ...(retrying && { retrying }) })
+  parkUntil(
+    call: Call,
+    dueMs: number,
+    resume: () => Promise<void>,
+    retrying?: Parked['retrying'],
+  ): void {
+    this.parked.park(call, {
+      dueMs,
+      resume: AsyncLocalStorage.bind(resume),
+      ...(retrying && { retrying }),
+    })
   }
 
   postpone(call: Call, resume: () => Promise<void>): void {
