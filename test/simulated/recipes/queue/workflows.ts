@@ -25,8 +25,8 @@ interface Workflow {
   readonly returned: Map<string, unknown>
   /** The values that were sent for each name, and what the calls of `signal` have answered. */
   readonly sent: Record<SignalName, number[]>
-  readonly accepted: Set<SignalName>
-  readonly refused: Set<SignalName>
+  readonly accepted: Map<SignalName, number>
+  readonly refused: Set<unknown>
   isStored: boolean
   isFinished: boolean
   /** A restore may have undone its add, its steps and its signals. */
@@ -131,7 +131,7 @@ export class Workflows {
       id: `workflow ${-serial}`,
       returned: new Map(),
       sent: { paid: [], review: [] },
-      accepted: new Set(),
+      accepted: new Map(),
       refused: new Set(),
       isStored: false,
       isFinished: false,
@@ -167,8 +167,9 @@ export class Workflows {
     if (!flow.accepted.has(name)) flow.sent[name].push(value)
     const isAccepted = await queue.signal(flow.id, name, value, { timeoutMs }).catch(ignore)
     this.#run.note(`member ${member.id} signals ${name} to ${flow.id}: ${String(isAccepted)}`)
-    if (isAccepted === true) flow.accepted.add(name)
-    else if (isAccepted === false && !flow.isFinished) flow.refused.add(name)
+    this.#require(flow, !isAccepted || !flow.accepted.has(name), `accepts one value for ${name}`)
+    if (isAccepted === true) flow.accepted.set(name, value)
+    else if (isAccepted === false) flow.refused.add(value)
     this.#checkSignal(flow, name)
   }
 
@@ -180,9 +181,9 @@ export class Workflows {
 
   #checkSignal(flow: Workflow, name: SignalName): void {
     if (!flow.returned.has(name)) return
-    const hasTimedOut = flow.returned.get(name) === undefined
-    this.#require(flow, !(hasTimedOut && flow.accepted.has(name)), `gets its signal ${name}`)
-    this.#require(flow, hasTimedOut || !flow.refused.has(name), `gets no refused signal ${name}`)
+    const value = flow.returned.get(name)
+    this.#require(flow, value === (flow.accepted.get(name) ?? value), `gets its signal ${name}`)
+    this.#require(flow, !flow.refused.has(value), `gets no refused signal ${name}`)
   }
 
   #require({ id, mayBeRewound }: Workflow, condition: boolean, promise: string): void {
