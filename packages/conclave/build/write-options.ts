@@ -55,6 +55,8 @@ limits, timing, ZooKeeper's port, sessions and backups, and the flags of the com
         RetryAllOptions: 'For `retryAll()` of a queue.',
         StepOptions: "For `step()` of a queue's job.",
         WaitForOptions: "For `waitFor()` of a queue's job.",
+        GroupCall: 'For the calls of a queue that can concern one group.',
+        JobWatchOptions: 'For `watch()` of a queue.',
         SignalOptions: 'For `signal()` of a queue.',
         QueueDeleteOptions: 'For `delete()` of a queue.',
         LockCall: 'For `app.lock()`.',

@@ -185,6 +185,9 @@ export type {
   SignalOptions,
   StepOptions,
   TypedWaitFor,
+  GroupCall,
+  GroupCounts,
+  JobWatchOptions,
 } from './queue/types.ts'
 export type {
   NeverStored,

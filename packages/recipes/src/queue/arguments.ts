@@ -60,7 +60,6 @@ const year10000Ms = 253_402_300_800_000
 const bounds = {
   maxBytes: { min: 1_024, max: Number.MAX_SAFE_INTEGER, what: 'a number of bytes' },
   maxRunning: { min: 1, max: 1_000_000, what: 'Infinity, or a number of jobs' },
-  perGroup: { min: 1, max: 1_000_000, what: 'a number of jobs' },
   rate: { min: 1, max: 1_000_000_000, what: 'a number of jobs' },
   priority: { min: -(2 ** 31), max: 2 ** 31 - 1, what: 'a priority' },
   keep: { min: 0, max: 1_000_000_000, what: 'a number of jobs' },
@@ -107,7 +106,9 @@ export function checkLimits(
     ...(maxBytes !== undefined && { maxBytes }),
     ...(maxRunning !== undefined && { maxRunning }),
     ...(rate !== undefined && { rate: rate !== false && checkRate(rate, 'rate') }),
-    ...(perGroup !== undefined && { perGroup: perGroup !== false && checkPerGroup(perGroup) }),
+    ...(perGroup !== undefined && {
+      perGroup: perGroup !== false && checkGroupLimits(perGroup, 'perGroup'),
+    }),
     ...(keep !== undefined && { keep: keep !== false && checkKeep(keep) }),
   }
 }
@@ -181,7 +182,7 @@ function checkRunAt(runAt: unknown, delayMs: unknown): number {
   throw badOption('runAt', runAt, advice)
 }
 
-function checkRate(rate: QueueRate, option: 'rate' | 'perGroup.rate'): QueueRate {
+function checkRate(rate: QueueRate, option: string): QueueRate {
   if (!isRecord(rate)) {
     const expected = `${option === 'rate' ? 'false, or ' : ''}an object such as { limit: 10, windowMs: 1000 }`
     throw badOption(option, rate, `expected ${expected}`)
@@ -194,19 +195,33 @@ function checkRate(rate: QueueRate, option: 'rate' | 'perGroup.rate'): QueueRate
   }
 }
 
-function checkPerGroup(perGroup: QueueGroupLimits): QueueGroupLimits {
-  const expected = 'expected false, or an object with maxRunning or rate, such as { maxRunning: 2 }'
-  if (!isRecord(perGroup)) throw badOption('perGroup', perGroup, expected)
-  refuseBullMqOptions(perGroup, 'perGroup.')
-  refuseUnknownKeys(perGroup, ['maxRunning', 'rate'], 'perGroup.')
-  const { maxRunning, rate }: QueueGroupLimits = perGroup
-  if (maxRunning === undefined && rate === undefined)
-    throw badOption('perGroup', perGroup, expected)
-  if (maxRunning !== undefined) integerOption(maxRunning, 'perGroup.maxRunning', bounds.perGroup)
+/** Throws `BAD_OPTION`. */
+export function checkGroupLimits(limits: QueueGroupLimits, option: string): QueueGroupLimits {
+  const expected =
+    'expected false, or an object with maxRunning, rate or maxBytes, such as { maxRunning: 2 }'
+  if (!isRecord(limits)) throw badOption(option, limits, expected)
+  refuseBullMqOptions(limits, `${option}.`)
+  refuseUnknownKeys(limits, ['maxRunning', 'rate', 'maxBytes'], `${option}.`)
+  const { maxRunning, rate, maxBytes }: QueueGroupLimits = limits
+  if ((maxRunning ?? rate ?? maxBytes) === undefined) throw badOption(option, limits, expected)
+  const isLimited = maxRunning !== undefined && maxRunning !== Infinity
   return {
-    ...(maxRunning !== undefined && { maxRunning }),
-    ...(rate !== undefined && { rate: checkRate(rate, 'perGroup.rate') }),
+    ...(isLimited && {
+      maxRunning: integerOption(maxRunning, `${option}.maxRunning`, bounds.maxRunning),
+    }),
+    ...(rate !== undefined && { rate: checkRate(rate, `${option}.rate`) }),
+    ...(maxBytes !== undefined && {
+      maxBytes: integerOption(maxBytes, `${option}.maxBytes`, bounds.maxBytes),
+    }),
   }
+}
+
+/** Returns the option `group` of a call that otherwise concerns all groups. A tenant's id that has gone missing must not mean that. */
+export function groupIn(options: { readonly group?: unknown }): string | undefined {
+  const group = optionBeside(jobMark, options, 'group')
+  if (group !== undefined) return checkName(group, 'group')
+  if (!('group' in options) || jobMark in options) return undefined
+  throw badOption('group', undefined, 'expected a name; to mean all groups, leave it out')
 }
 
 function checkKeep(keep: QueueKeep): QueueKeep {

@@ -309,7 +309,7 @@ describe('the window of a group', () => {
     await kit.advance(100)
     const starts = [[kit.clock.now() + 3_600_000, 2]]
     const text = JSON.stringify({ format: 1, group: 'a', starts, claimed: 0 })
-    await (await app.session()).set(layout.inLane(windowName('a')), text)
+    await (await app.session()).set(layout.ofGroups(windowName('a')), text)
     await queue.addAll(jobsOf('a'))
     await kit.advance(900)
     expect(count).toBe(1)

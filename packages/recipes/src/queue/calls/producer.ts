@@ -29,8 +29,8 @@ import type {
 } from '../types.ts'
 import { releaseResult, type PlacedJob } from '../writing/changes.ts'
 import { nextPartOf } from '../writing/writer.ts'
-import { readIn } from './queue-control.ts'
 import type { QueueLink } from './queue-link.ts'
+import { readIn } from './read-in.ts'
 import { resultOf } from './result.ts'
 
 const runKeys = [...jobKeys, ...callKeys]

@@ -1,10 +1,11 @@
 /** Waits for the result of a job, for `run`. */
 import { CoordinationError } from '@conclave/core'
+import { after, link } from '../../support/abort-signals.ts'
 import { unpackValue } from '../../support/encoding/message-pack.ts'
 import { endWatch } from '../../support/ownership/ownership.ts'
 import { formatPlace, type JobPlace } from '../format/layout.ts'
 import { jobFailedError } from '../job-failed.ts'
-import { isFinished } from '../life/phase.ts'
+import { dueMsOf, isClaimable, isFinished } from '../life/phase.ts'
 import { jobIn, locateJob, type LocatedJob, type Reading } from '../reading/jobs.ts'
 import type { PlacedJob } from '../writing/changes.ts'
 
@@ -54,14 +55,37 @@ function goneError({ id, isRepeat }: PlacedJob, what: string): CoordinationError
 
 /** Waits until a job is finished, removed or replaced, and returns it. Returns `undefined` once it is gone. */
 async function whenOver(reading: Reading, place: JobPlace): Promise<LocatedJob | undefined> {
-  const { session, layout, signal } = reading
+  for await (const found of statesOf(reading, place))
+    if (found.job.fate !== undefined || isFinished(found.job)) return found
+  return undefined
+}
+
+/** Yields a job after each change of its batch, until it is finished, removed or replaced. With `now`, it also does when the job is due. */
+export async function* statesOf(
+  reading: Reading,
+  place: JobPlace,
+  now?: () => number,
+): AsyncGenerator<LocatedJob, void> {
+  const { session, layout, clock, signal } = reading
   const changes = session.watch(layout.batch(place.batch), { signal, highWaterMark: 1 })
   try {
     await session.sync({ signal })
-    for (;;) {
+    for (let next: ReturnType<typeof changes.next> | undefined; ;) {
       const found = await jobIn(reading, place)
-      if (found === undefined || found.job.fate !== undefined || isFinished(found.job)) return found
-      if ((await changes.next()).done !== true) continue
+      if (found === undefined) return
+      const { job, batch } = found
+      const leftMs = now && isClaimable(job) ? dueMsOf(job, batch.createdMs) - now() : 0
+      yield found
+      if (job.fate !== undefined || isFinished(job)) return
+      const timer = link()
+      const due = new Promise<undefined>(
+        (resolve) => leftMs > 0 && after(clock, leftMs, timer, () => resolve(undefined)),
+      )
+      const change = await Promise.race([(next ??= changes.next()), due]).finally(() =>
+        timer.abort(undefined),
+      )
+      if (change !== undefined) next = undefined
+      if (change?.done !== true) continue
       signal.throwIfAborted()
       throw session.alive.reason ?? new CoordinationError('SESSION_CLOSED', 'the session is closed')
     }

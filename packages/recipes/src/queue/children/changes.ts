@@ -87,7 +87,11 @@ function addNew(
   jobs: readonly CheckedJob[],
   isIdle: boolean,
 ): (JobPlace | undefined)[] | typeof deferred {
-  let admitted = addJobs(jobs).apply(draft, { ...context, maxBytes: 2 * context.maxBytes })
+  let admitted = addJobs(jobs).apply(draft, {
+    ...context,
+    maxBytes: 2 * context.maxBytes,
+    groupRoom: undefined,
+  })
   if (admitted !== deferred && admitted.placed.length === 0 && isIdle)
     admitted = addJobs(jobs.slice(0, 1)).apply(draft, { ...context, maxBytes: Infinity })
   if (admitted === deferred) return deferred

@@ -15,7 +15,7 @@ import { format, parseStored } from './stored-json.ts'
 import { mergedStarts, startsOf, type Claimed, type RecentStarts } from './usage.ts'
 
 /** More lanes make a transaction touch more batches and fences. With fewer, some of ten workers would have none. */
-const laneCount = 12
+export const laneCount = 12
 const lanePrefix = 'lane-'
 
 /** What a window counts against `maxBytes`. */
@@ -48,9 +48,9 @@ export function windowName(group: string): string {
   return `${laneName(laneOf(group))}/starts-${nameOf(group)}`
 }
 
-/** Returns true if the name that begins at `from` is that of a lane, or of a znode in one. */
-export function isInLane(name: string, from = 0): boolean {
-  return name.startsWith(lanePrefix, from)
+/** Returns true if the name that begins at `from` is no bucket's: it belongs to a lane, or to the rules of groups. */
+export function isOfGroups(name: string, from = 0): boolean {
+  return name.startsWith(lanePrefix, from) || name.startsWith('rules', from)
 }
 
 export function isWindowName(name: string): boolean {

@@ -4,6 +4,7 @@
  *     (the root)               the format, the options and the pause (settings.ts)
  *     jobs/7/BATCH            the states of up to 32 jobs (job-batch.ts)
  *     jobs/lane-7/…           what counts against `perGroup` (lanes.ts)
+ *     jobs/rules…              the own limits and the pauses of groups (group-rules.ts)
  *     data/7/BATCH            their data, one after the other; written once
  *     data/7/BATCH-AT.data    the data of one job after `update`, and `.result` its result
  *     data/7/BATCH-AT.0        the first entry of the step log that a job has begun at this place (step-log.ts)
@@ -17,7 +18,7 @@
 import { childPath, parentOf } from '@conclave/core/internal'
 import { hashOfName } from '../../support/encoding/name-hash.ts'
 import { nameOf } from '../../table/layout.ts'
-import { isInLane } from './lanes.ts'
+import { isOfGroups } from './lanes.ts'
 
 export const bucketCount = 64
 
@@ -105,22 +106,22 @@ export class QueueLayout {
     return `${this.workers}/${name}`
   }
 
-  /** Returns the name of the batch at a path below `jobs`; `undefined` for a bucket, and in a lane. */
+  /** Returns the name of the batch at a path below `jobs`; `undefined` for a bucket, and for the znodes of groups. */
   batchAt(path: string): string | undefined {
     const slash = path.lastIndexOf('/')
-    if (slash <= this.jobs.length || isInLane(path, this.jobs.length + 1)) return undefined
+    if (slash <= this.jobs.length || isOfGroups(path, this.jobs.length + 1)) return undefined
     return path.slice(slash + 1)
   }
 
-  /** Returns the path of a name of lanes.ts. */
-  inLane(name: string): string {
+  /** Returns the path of a name of lanes.ts or group-rules.ts. */
+  ofGroups(name: string): string {
     return `${this.jobs}/${name}`
   }
 
-  /** Reverses `inLane`, for a path below `jobs`. Returns `undefined` for buckets and batches. */
-  laneNameAt(path: string): string | undefined {
+  /** Reverses `ofGroups`, for a path below `jobs`. Returns `undefined` for buckets and batches. */
+  groupsNameAt(path: string): string | undefined {
     const from = this.jobs.length + 1
-    return isInLane(path, from) ? path.slice(from) : undefined
+    return isOfGroups(path, from) ? path.slice(from) : undefined
   }
 }
 

@@ -13,12 +13,14 @@ export interface QueueRate {
   readonly windowMs: number
 }
 
-/** The limits of each group of a queue, in all processes together. At least one of them must be given. */
+/** The limits of a group of a queue, in all processes together. At least one of them must be given. */
 export interface QueueGroupLimits {
-  /** The maximum number of jobs of one group that run at a time, from 1 to 1,000,000. Default: no limit. */
+  /** The maximum number of jobs of one group that run at a time, from 1 to 1,000,000, or `Infinity`. Default: no limit. */
   readonly maxRunning?: number | undefined
   /** Limits how often the jobs of one group start, such as `{ limit: 5, windowMs: 1_000 }`. Default: no limit. */
   readonly rate?: QueueRate | undefined
+  /** The size of one group's unfinished and failed jobs from which its `add` rejects with `LIMIT_EXCEEDED`, in bytes. Default: only the queue's limit. */
+  readonly maxBytes?: number | undefined
 }
 
 /** The history of a queue: the jobs that are done, and the failed ones that `onFailed` has handled. */
@@ -65,11 +67,17 @@ export interface Limits {
   readonly keep: QueueKeep | false
 }
 
+export type RulesKind = 'limits' | 'caps'
+
 export interface Settings extends Limits {
   readonly format: number
   readonly isPaused: boolean
   /** The options that a worker has turned off, so that no producer sets them again. */
   readonly lifted: readonly string[]
+  /** The options that `setLimits` has stored. A process that has given another value does not report that. */
+  readonly overridden: readonly string[]
+  /** Set once a group has had rules of its own (group-rules.ts); `caps` if those have had `maxBytes`. */
+  readonly groupRules?: RulesKind | undefined
 }
 
 export const limitKeys = ['maxBytes', 'maxRunning', 'rate', 'perGroup', 'keep'] as const
@@ -83,6 +91,7 @@ export const defaultSettings: Settings = {
   keep: false,
   isPaused: false,
   lifted: [],
+  overridden: [],
 }
 
 /** Returns true if the root exists, and is more than an empty parent, as for an ACL or a quota. */
@@ -92,6 +101,7 @@ export function isSetUp(root: ReadResult | undefined): root is ReadResult {
 
 export function formatSettings(settings: Settings): string {
   const { format, maxBytes, maxRunning, rate, perGroup, keep, isPaused, lifted } = settings
+  const { overridden, groupRules } = settings
   return JSON.stringify({
     format,
     maxBytes,
@@ -101,6 +111,8 @@ export function formatSettings(settings: Settings): string {
     ...(keep !== false && { keep }),
     isPaused,
     ...(lifted.length > 0 && { lifted }),
+    ...(overridden.length > 0 && { overridden }),
+    groupRules,
   })
 }
 
@@ -113,12 +125,25 @@ export function withOptions(stored: Settings, options: QueueLimits, isWorker: bo
   for (const option of limitKeys) {
     const value = options[option]
     const isUnset = stored[option] === defaultSettings[option] && !stored.lifted.includes(option)
-    if (value === undefined || !(isWorker || isUnset || option === 'maxBytes')) continue
+    const isForAll = option === 'maxBytes' && !stored.overridden.includes(option)
+    if (value === undefined || !(isWorker || isUnset || isForAll)) continue
     const lifted = settings.lifted.filter((one) => one !== option)
     if (isWorker && (value === false || value === Infinity)) lifted.push(option)
-    settings = { ...settings, [option]: value, lifted: lifted.sort() }
+    const overridden = settings.overridden.filter((one) => one !== option)
+    settings = { ...settings, [option]: value, lifted: lifted.sort(), overridden }
   }
   return settings
+}
+
+/** Returns the settings with the limits of `setLimits`. They hold until a worker starts that gives other values. */
+export function withOverrides(stored: Settings, limits: QueueLimits): Settings {
+  const overridden = [...new Set([...stored.overridden, ...Object.keys(limits)])].sort()
+  return { ...withOptions(stored, limits, true), overridden }
+}
+
+/** Returns true if an add has to know the size of its group. */
+export function hasCaps({ perGroup, groupRules }: Settings): boolean {
+  return groupRules === 'caps' || (perGroup !== false && perGroup.maxBytes !== undefined)
 }
 
 /** Throws like `parseStored`. */
@@ -131,9 +156,8 @@ export function isThrottled({ maxRunning, rate }: Limits): boolean {
   return maxRunning !== Infinity || rate !== false
 }
 
-/** Returns the rate of each group. */
-export function groupRateOf(perGroup: Limits['perGroup']): QueueRate | false {
-  return perGroup !== false && (perGroup.rate ?? false)
+export function groupRateOf(limits: QueueGroupLimits | false): QueueRate | false {
+  return limits !== false && (limits.rate ?? false)
 }
 
 /** An option that has two values, as texts. */
@@ -155,6 +179,7 @@ function showLimit(value: QueueLimits[keyof QueueLimits]): string {
   if (typeof value !== 'object') return String(value)
   if ('limit' in value) return `${value.limit} in ${value.windowMs} ms`
   if ('ms' in value) return `${value.count ?? 'all'} jobs for ${value.ms} ms`
-  const { maxRunning = Infinity, rate = false } = value
-  return `{ maxRunning: ${maxRunning}, rate: ${showLimit(rate)} }`
+  const { maxRunning = Infinity, rate = false, maxBytes } = value
+  const cap = maxBytes === undefined ? '' : `, maxBytes: ${maxBytes}`
+  return `{ maxRunning: ${maxRunning}, rate: ${showLimit(rate)}${cap} }`
 }

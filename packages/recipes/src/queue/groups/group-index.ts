@@ -4,6 +4,7 @@
  *
  * A group is *open* while its limits let it start a job. It is known only while it has a job that runs or may start.
  */
+import type { Change } from '@conclave/core'
 import { TransientMap, TransientSet } from '@conclave/core/internal'
 import { Heap, inItems, type Positioned } from '../../support/heap.ts'
 import type { Job, JobBatch } from '../format/job-batch.ts'
@@ -12,6 +13,7 @@ import { groupRateOf, type QueueGroupLimits } from '../format/settings.ts'
 import { nextRoomMs, rateRoomOf } from '../format/usage.ts'
 import { isQuarantined } from '../life/attempts.ts'
 import { dueMsOf, isClaimed } from '../life/phase.ts'
+import { RulesCopy } from '../reading/group-rules.ts'
 import { LaneIndex } from './lane-index.ts'
 import { choose, goesBefore, stealing, type OwnedRival, type Rival } from './turns.ts'
 
@@ -39,7 +41,7 @@ export interface Sliced {
 interface Slice extends Tally, Positioned {
   readonly holder: Sliced
   readonly group: Group
-  /** When the first of `ready` was due. */
+  /** When the next of `ready` was due. Those are in the order of their due times. */
   readyMs: number
   /** How many of `ready` a plan has taken. */
   takenCount: number
@@ -54,6 +56,9 @@ interface Tally {
 export interface Group extends OwnedRival, Positioned {
   readonly name: string
   readonly lane: number
+  /** Its own, or else those of `perGroup`. */
+  limits: QueueGroupLimits | false
+  isPaused: boolean
   sliceCount: number
   /** The slices that have a ready job, and those that have a quarantined job. */
   readonly ready: Heap<Slice>
@@ -78,12 +83,16 @@ function startsBefore(a: Slice, b: Slice): boolean {
 }
 
 export class GroupIndex {
-  readonly lanes = new LaneIndex((name) => {
-    const group = this.#groups.get(name)
-    if (group !== undefined) this.#place(group, this.#times.localMs)
-  })
+  readonly lanes = new LaneIndex(
+    (name) => groupRateOf(this.limitsOf(name)),
+    (name) => {
+      const group = this.#groups.get(name)
+      if (group !== undefined) this.#place(group, this.#times.localMs)
+    },
+  )
   /** The jobs without a group. A plan fills in their priority and their count. */
   readonly ungrouped: Rival = { priority: 0, runningCount: 0, turn: 0, isBrief: false }
+  readonly rules: RulesCopy
   readonly #times: Times
   readonly #groups = new TransientMap<string, Group>()
   readonly #own = new Heap<Group>(goesBefore, inItems)
@@ -97,7 +106,8 @@ export class GroupIndex {
   #isOwn: (lane: number) => boolean = () => true
   #turnCount = 0
 
-  constructor(times: Times) {
+  constructor(times: Times, rules = new RulesCopy()) {
+    this.rules = rules
     this.#times = times
   }
 
@@ -124,10 +134,37 @@ export class GroupIndex {
     return slice && { batch: slice.holder.batch, jobs: [slice.quarantined as Job] }
   }
 
-  /** Returns true if jobs of a group wait because it runs as many as it may. */
-  isSaturated(name: string): boolean {
+  limitsOf(name: string): QueueGroupLimits | false {
+    return this.rules.byGroup.get(name)?.limits ?? this.#limits
+  }
+
+  isPaused(name: string): boolean {
+    return this.rules.byGroup.get(name)?.isPaused === true
+  }
+
+  /** Returns the number of a group's last start, if its jobs wait because it runs as many as it may. */
+  turnIfSaturated(name: string): number | undefined {
     const group = this.#groups.get(name)
-    return group?.ready.first !== undefined && this.#isFull(group)
+    return group !== undefined && isSaturated(group) ? group.turn : undefined
+  }
+
+  /** Returns the groups in which a plan has assumed an end or a start, and whose jobs still wait for their limit. */
+  saturated(): Group[] {
+    return this.#saved.keys().filter(isSaturated).toArray()
+  }
+
+  runningCountOf(name: string): number {
+    return this.#groups.get(name)?.runningCount ?? 0
+  }
+
+  /** Notes a change of a znode of the groups, by its name below `jobs`. */
+  onWatched(name: string, change: Exclude<Change, { readonly type: 'gap' }>): void {
+    this.lanes.onWatched(name, change)
+    const changed = this.rules.onWatched(name, change)
+    if (changed === undefined) return
+    this.lanes.refresh(changed)
+    const group = this.#groups.get(changed)
+    if (group !== undefined) this.#configure(group, this.#times.localMs)
   }
 
   /** Divides the lanes. */
@@ -142,7 +179,7 @@ export class GroupIndex {
       this.#limits = limits
       this.#placeAll()
     }
-    if (groupRateOf(limits) === false) return
+    if (groupRateOf(limits) === false && this.rules.fence === 0) return
     const { earliestMs, latestMs, localMs } = this.#times
     this.lanes.checkDates(latestMs)
     for (let first; (first = this.#cooling.first) && first.reopensMs <= earliestMs;)
@@ -197,7 +234,8 @@ export class GroupIndex {
     const slice = group.ready.first as Slice
     const job = slice.ready[slice.takenCount] as Job
     this.#taken.add(slice)
-    if ((slice.takenCount += 1) === slice.ready.length) group.ready.delete(slice)
+    slice.takenCount += 1
+    this.#reorder(slice)
     this.assumeStart(group.name, localMs)
     return { batch: slice.holder.batch, jobs: [job] }
   }
@@ -206,7 +244,7 @@ export class GroupIndex {
   rollBack(localMs: number): void {
     for (const slice of this.#taken) {
       slice.takenCount = 0
-      slice.group.ready.set(slice)
+      this.#reorder(slice)
     }
     for (const [group, saved] of this.#saved) {
       Object.assign(group, saved).takenCount = 0
@@ -215,6 +253,19 @@ export class GroupIndex {
     }
     this.#taken.clear()
     this.#saved.clear()
+  }
+
+  /** Puts a slice where its next job belongs. */
+  #reorder(slice: Slice): void {
+    const next = slice.ready[slice.takenCount]
+    if (next !== undefined) slice.readyMs = dueMsOf(next, slice.holder.batch.createdMs)
+    slice.group.ready.toggle(slice, next !== undefined)
+  }
+
+  #configure(group: Group, localMs: number): void {
+    group.limits = this.limitsOf(group.name)
+    group.isPaused = this.isPaused(group.name)
+    this.#place(group, localMs)
   }
 
   #save(name: string): Group {
@@ -246,6 +297,8 @@ export class GroupIndex {
     const group: Group = {
       name,
       lane: laneOf(name),
+      limits: this.limitsOf(name),
+      isPaused: this.isPaused(name),
       priority: 0,
       runningCount: 0,
       turn: (this.#turnCount += 1),
@@ -293,15 +346,15 @@ export class GroupIndex {
 
   #placeAll(): void {
     const { localMs } = this.#times
-    this.lanes.configure(groupRateOf(this.#limits), this.#isOwn)
-    for (const group of this.#groups.values()) this.#place(group, localMs)
+    this.lanes.configure(this.#isOwn)
+    for (const group of this.#groups.values()) this.#configure(group, localMs)
   }
 
   /** Puts a group where its jobs and its limits say. */
   #place(group: Group, localMs: number): void {
     const { first } = group.ready
     const hasQuarantined = (group.quarantined?.size ?? 0) > 0
-    const wantsTurn = (first !== undefined || hasQuarantined) && !this.#isFull(group)
+    const wantsTurn = (first !== undefined || hasQuarantined) && !group.isPaused && !isFull(group)
     const reopensMs = wantsTurn ? this.#reopensMsOf(group) : undefined
     const isOpen = wantsTurn && reopensMs === undefined
     const share = this.#isOwn(group.lane) ? this.#own : this.#foreign
@@ -321,19 +374,23 @@ export class GroupIndex {
     else if (group.quarantined !== undefined) this.#withQuarantined.delete(group)
   }
 
-  #isFull({ runningCount }: Group): boolean {
-    return this.#limits !== false && runningCount >= (this.#limits.maxRunning ?? Infinity)
-  }
-
   /** Returns `undefined` if the rate lets the group start a job now. */
-  #reopensMsOf({ name, takenCount }: Group): number | undefined {
-    const rate = groupRateOf(this.#limits)
+  #reopensMsOf({ name, limits, takenCount }: Group): number | undefined {
+    const rate = groupRateOf(limits)
     if (rate === false) return undefined
     const window = this.lanes.window(name) ?? { starts: [] }
     const nowMs = Math.floor(this.#times.earliestMs)
     if (rateRoomOf(window, rate, nowMs) > takenCount) return undefined
     return Math.ceil(nextRoomMs(window, rate, nowMs))
   }
+}
+
+function isFull({ limits, runningCount }: Group): boolean {
+  return limits !== false && runningCount >= (limits.maxRunning ?? Infinity)
+}
+
+function isSaturated(group: Group): boolean {
+  return group.ready.first !== undefined && !group.isPaused && isFull(group)
 }
 
 /** Sorts the claimed and the ready jobs of a batch by their groups. Returns `undefined` if none has one. */

@@ -2,8 +2,8 @@
 import type { Stat } from '@conclave/core'
 import type { Job } from '../format/job-batch.ts'
 import { formatWindow, laneOf, windowName, type GroupWindow } from '../format/lanes.ts'
-import { groupRateOf, type QueueGroupLimits, type QueueRate } from '../format/settings.ts'
-import { mergedStarts, redated, refunded } from '../format/usage.ts'
+import { groupRateOf, type QueueRate } from '../format/settings.ts'
+import { mergedStarts, redated, refunded, startWithinMs } from '../format/usage.ts'
 import type { Draft } from '../writing/draft.ts'
 import type { GroupIndex, Startable } from './group-index.ts'
 import { goesBefore, mayPrefetch } from './turns.ts'
@@ -19,25 +19,26 @@ export interface Round {
 
 export interface GroupPlanContext {
   readonly groups: GroupIndex
-  readonly limits: QueueGroupLimits | false
+  /** True if claims have to check the fence of the rules. */
+  readonly hasRules: boolean
   /** An upper bound of the leader's time. */
   readonly latestMs: number
-  /** The time from the sending in which claims under a rate must start. */
-  readonly withinMs: number
+  /** How long a commit is expected to take. */
+  readonly commitMs: number
 }
 
 export class GroupPlan {
   readonly #context: GroupPlanContext
   readonly #draft: Draft
-  readonly #rate: QueueRate | false
   /** By group: the number of claims, and the times of the starts to take back. */
   readonly #changes = new Map<string, { claimed: number; readonly unused: number[] }>()
   #hasUngrouped = false
+  /** True once `turns` has found no further job. */
+  isExhausted = false
 
   constructor(context: GroupPlanContext, draft: Draft) {
     this.#context = context
     this.#draft = draft
-    this.#rate = groupRateOf(context.limits)
   }
 
   /** Yields one job at a time, from the rival whose turn it is. `rollBack` of the groups must follow. */
@@ -53,9 +54,10 @@ export class GroupPlan {
       const group = groups.next(localMs)
       plain.priority = startable?.batch.priority ?? Infinity
       if (group !== undefined && goesBefore(group, plain)) {
-        if (!hasFreeSlot() && !mayPrefetch(group)) return
+        if (!hasFreeSlot() && (!mayPrefetch(group) || groupRateOf(group.limits) !== false)) return
         yield groups.take(group, localMs)
       } else {
+        this.isExhausted = startable === undefined
         if (startable === undefined || (!hasFreeSlot() && !mayPrefetch(plain))) return
         plain.runningCount += 1
         plain.turn = Infinity
@@ -64,17 +66,26 @@ export class GroupPlan {
     }
   }
 
+  /** Returns the time from the sending in which a claim must start, because of its group's rate. */
+  withinMsOf(group: string): number {
+    return startWithinMs(this.#rateOf(group), this.#context.commitMs)
+  }
+
   onClaimed({ group }: Job): void {
-    if (group === undefined) this.#hasUngrouped = true
-    else if (this.#context.limits === false) return
-    else if (this.#rate === false) this.#fence(group)
+    if (group === undefined) {
+      this.#hasUngrouped = true
+      return
+    }
+    const { maxRunning, rate } = this.#context.groups.limitsOf(group) || {}
+    this.#checkRules()
     // The first write makes room in the transaction, and `finish` has the final count.
-    else if ((this.#changeOf(group).claimed += 1) === 1) this.#write(group)
+    if (rate !== undefined && (this.#changeOf(group).claimed += 1) === 1) this.#write(group)
+    else if (maxRunning !== undefined) this.#fence(group)
   }
 
   /** Takes back the start of a returned claim, which counts at this time. */
   refund(group: string, countedMs: number): void {
-    const rate = this.#rate
+    const rate = this.#rateOf(group)
     if (rate === false || countedMs + rate.windowMs <= this.#context.latestMs) return
     if (this.#draft.hasRoomFor(0) && this.#changeOf(group).unused.push(countedMs) === 1)
       this.#write(group)
@@ -102,13 +113,24 @@ export class GroupPlan {
     return change
   }
 
+  #rateOf(group: string): QueueRate | false {
+    return groupRateOf(this.#context.groups.limitsOf(group))
+  }
+
+  /** If two plans know different fences, the older causes a conflict, as it should. */
+  #checkRules(): void {
+    const [draft, { groups, hasRules }] = [this.#draft, this.#context]
+    if (hasRules)
+      draft.checkedRulesFence = Math.min(groups.rules.fence, draft.checkedRulesFence ?? Infinity)
+  }
+
   #fence(group: string): void {
     this.#draft.passFence(this.#context.groups.lanes.fence(laneOf(group)))
   }
 
   #write(group: string): void {
-    const [draft, rate] = [this.#draft, this.#rate]
-    const { groups, latestMs, withinMs } = this.#context
+    const [draft, rate] = [this.#draft, this.#rateOf(group)]
+    const [{ groups, latestMs }, withinMs] = [this.#context, this.withinMsOf(group)]
     const { claimed = 0, unused = [] } = this.#changes.get(group) ?? {}
     const stored = groups.lanes.window(group)
     let text: string | undefined
@@ -118,6 +140,7 @@ export class GroupPlan {
       if (claimed > 0 || mergedStarts(window, rate, draft.nowMs).length > 0)
         text = formatWindow(window, { claimed, withinMs }, rate, draft.nowMs)
     }
+    this.#checkRules()
     this.#fence(group)
     draft.setWindow(stored?.name ?? windowName(group), stored !== undefined, text)
   }

@@ -38,14 +38,18 @@ export class LaneIndex {
   readonly #byGroup = new TransientMap<string, KnownWindow>()
   /** Those that this worker has to look after. */
   readonly #due = new Heap<KnownWindow>((a, b) => a.dueMs < b.dueMs)
-  #rate: QueueRate | false = false
+  readonly #rateOf: (group: string) => QueueRate | false
   #isOwn: (lane: number) => boolean = () => true
-  /** No start is later than this, apart from those that wait to be redated. */
-  #lastStartMs = -Infinity
+  /** No start needs a later time of the leader to be credible, apart from those that wait to be redated. */
+  #credibleMs = -Infinity
   /** That of the last deletion of a window that the watch has reported. */
   #deletedZxid = 0
 
-  constructor(onWindowChanged: (group: string) => void) {
+  constructor(
+    rateOf: (group: string) => QueueRate | false,
+    onWindowChanged: (group: string) => void,
+  ) {
+    this.#rateOf = rateOf
     this.#onWindowChanged = onWindowChanged
   }
 
@@ -62,15 +66,20 @@ export class LaneIndex {
     return this.#byGroup.get(group)
   }
 
-  configure(rate: QueueRate | false, isOwn: (lane: number) => boolean): void {
-    this.#rate = rate
+  /** Notes that the rate of a group may have changed. */
+  refresh(group: string): void {
+    const window = this.#byGroup.get(group)
+    if (window !== undefined) this.#schedule(window)
+  }
+
+  /** Like `refresh` for all groups, and notes which lanes are this worker's. */
+  configure(isOwn: (lane: number) => boolean): void {
     this.#isOwn = isOwn
     for (const window of this.#byName.values()) this.#schedule(window)
   }
 
-  /** Notes a change that the watch reports. `name` is its path below `jobs`, if that is in a lane. */
-  onWatched(name: string | undefined, change: Exclude<Change, { readonly type: 'gap' }>): void {
-    if (name === undefined) return
+  /** Notes a change that the watch reports. `name` is its path below `jobs`. */
+  onWatched(name: string, change: Exclude<Change, { readonly type: 'gap' }>): void {
     if (change.type !== 'deleted') this.onStored(name, change)
     else if (isWindowName(name)) {
       this.#deletedZxid = change.zxid
@@ -106,14 +115,13 @@ export class LaneIndex {
 
   /** Makes the windows due that have starts in the future, because the clock was set back. */
   checkDates(latestMs: number): void {
-    const horizonMs = this.#rate === false ? Infinity : horizonMsOf(this.#rate, latestMs)
-    if (this.#lastStartMs <= horizonMs) return
+    if (this.#credibleMs <= latestMs) return
     for (const window of this.#byName.values()) {
-      if (lastStartMsOf(window) <= horizonMs) continue
+      if (this.#credibleMsOf(window) <= latestMs) continue
       window.dueMs = 0
       this.#due.toggle(window, this.#isOwn(laneOf(window.group)))
     }
-    this.#lastStartMs = horizonMs
+    this.#credibleMs = latestMs
   }
 
   /** Yields the windows that have passed, or have to be redated. The index must not change meanwhile. */
@@ -142,11 +150,16 @@ export class LaneIndex {
     return true
   }
 
+  #credibleMsOf(window: KnownWindow): number {
+    const rate = this.#rateOf(window.group)
+    return rate === false ? -Infinity : lastStartMsOf(window) - horizonMsOf(rate, 0)
+  }
+
   #schedule(window: KnownWindow): void {
-    const lastMs = lastStartMsOf(window)
-    const passesMs = this.#rate === false ? 0 : lastMs + this.#rate.windowMs
+    const rate = this.#rateOf(window.group)
+    const passesMs = rate === false ? 0 : lastStartMsOf(window) + rate.windowMs
     window.dueMs = Math.ceil(passesMs / sweepEveryMs) * sweepEveryMs
-    this.#lastStartMs = Math.max(this.#lastStartMs, lastMs)
+    this.#credibleMs = Math.max(this.#credibleMs, this.#credibleMsOf(window))
     this.#due.toggle(window, this.#isOwn(laneOf(window.group)))
   }
 }

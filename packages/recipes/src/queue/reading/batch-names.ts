@@ -1,7 +1,7 @@
 /** The names of a queue's batches in order. Sorting all of them at once would block the event loop, and most lists need only the first. */
 import { ignoring } from '../../support/error-codes.ts'
 import { Heap, inItems, type Positioned } from '../../support/heap.ts'
-import { isInLane } from '../format/lanes.ts'
+import { isOfGroups } from '../format/lanes.ts'
 import { yieldToEventLoop } from './batches.ts'
 import type { Reading } from './jobs.ts'
 
@@ -33,14 +33,20 @@ export class BatchNames {
   }
 
   static async read(
-    { session, layout, clock, signal }: Reading,
+    { session, layout, clock, signal, group }: Reading,
     order: Order,
     isWanted: (name: string) => boolean,
   ): Promise<BatchNames> {
+    const names = new BatchNames(order)
+    if (group !== undefined) {
+      names.#add(group.batches.filter(isWanted).sort())
+      return names
+    }
     const childrenOf = async (path: string, read?: 'linearizable'): Promise<readonly string[]> =>
       (await session.children(path, { read, signal }).catch(ignoring('NO_NODE'))) ?? []
-    const buckets = (await childrenOf(layout.jobs, 'linearizable')).filter((one) => !isInLane(one))
-    const names = new BatchNames(order)
+    const buckets = (await childrenOf(layout.jobs, 'linearizable')).filter(
+      (one) => !isOfGroups(one),
+    )
     for (let from = 0; from < buckets.length; from += bucketsPerRead) {
       if (from > 0) await yieldToEventLoop(clock)
       const some = buckets.slice(from, from + bucketsPerRead)

@@ -64,7 +64,7 @@ export async function forEachBatch(
 ): Promise<void> {
   const [, ...buckets] = await scanned(source, layout.jobs, 'children', { signal })
   const paths = buckets
-    .filter(({ path, stat }) => stat.numChildren > 0 && layout.laneNameAt(path) === undefined)
+    .filter(({ path, stat }) => stat.numChildren > 0 && layout.groupsNameAt(path) === undefined)
     .map(({ path }) => path)
   let count = 0
   const scan = async (bucket: string): Promise<void> => {

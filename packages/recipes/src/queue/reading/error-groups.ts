@@ -1,7 +1,7 @@
 /** Groups jobs by their errors. Messages often name a job's order or user, so such words do not tell errors apart. */
 import { createHash } from 'node:crypto'
 import type { RecordedError } from '../../support/recorded-error.ts'
-import type { Job, JobBatch } from '../format/job-batch.ts'
+import type { Job, JobBatch, QueueJobState } from '../format/job-batch.ts'
 import { isRetrying, stateOf } from '../life/phase.ts'
 import type { JobErrorGroup } from '../types.ts'
 
@@ -32,16 +32,15 @@ export class ErrorGroups {
 
   add({ name, jobs, createdMs }: JobBatch): void {
     for (const job of jobs) {
-      const { error } = job
+      const state = stateOf(job, createdMs, this.#nowMs)
+      const error = standingErrorOf(job, state)
       if (error === undefined) continue
-      const isFailed = stateOf(job, createdMs, this.#nowMs) === 'failed'
-      if (!isFailed && !isRetrying(job)) continue
       const pattern = patternOf(error)
       let group = this.#groups.get(pattern)
       if (group === undefined)
         this.#groups.set(pattern, (group = { error, batch: name, failed: 0, retrying: 0 }))
       else if (name >= group.batch) [group.error, group.batch] = [error, name]
-      group[isFailed ? 'failed' : 'retrying'] += 1
+      group[state === 'failed' ? 'failed' : 'retrying'] += 1
     }
   }
 
@@ -62,11 +61,20 @@ export function isErrorGroupId(text: unknown): text is string {
 }
 
 /** Returns a function that tells whether the error of a job is in the group with this id. */
-export function inErrorGroup(id: string): (job: Job) => boolean {
+export function inErrorGroup(id: string): (job: Job, state: QueueJobState) => boolean {
   const known = new Map<string, boolean>()
-  return ({ error }) =>
-    error !== undefined &&
-    known.getOrInsertComputed(patternOf(error), (pattern) => idOfPattern(pattern) === id)
+  return (job, state) => {
+    const error = standingErrorOf(job, state)
+    return (
+      error !== undefined &&
+      known.getOrInsertComputed(patternOf(error), (pattern) => idOfPattern(pattern) === id)
+    )
+  }
+}
+
+/** Returns the error of a job that has failed or waits for a retry. Only such jobs are counted, and only they are selected. */
+function standingErrorOf(job: Job, state: QueueJobState | undefined): RecordedError | undefined {
+  return state === 'failed' || isRetrying(job) ? job.error : undefined
 }
 
 function patternOf({ name, code = '', message, causes }: RecordedError): string {

@@ -1,16 +1,19 @@
 /** Finds and counts queues, for apps and for operators' tools. It only scans, so the source can be a stopped peer's data. */
-import type { Call, ReadOptions, ZnodeSource } from '@conclave/core'
+import type { Call, ReadOptions, ReadResult, ZnodeSource } from '@conclave/core'
 import { childPath, parseSize, sumOf } from '@conclave/core/internal'
 import { scanned } from '../../support/calls/scanned.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { decodeName } from '../../support/encoding/names.ts'
 import { weightOf, type JobBatch } from '../format/job-batch.ts'
 import { QueueLayout } from '../format/layout.ts'
-import { defaultSettings, isSetUp, parseSettings } from '../format/settings.ts'
+import { defaultSettings, isSetUp, parseSettings, type Settings } from '../format/settings.ts'
 import { dueMsOf, isRetrying, stateOf } from '../life/phase.ts'
-import type { QueueCounts } from '../types.ts'
+import type { GroupCounts, QueueCounts } from '../types.ts'
 import { forEachBatch } from './batches.ts'
-import { measureWindows } from './lanes.ts'
+import { groupWeightOf } from './group-directory.ts'
+import { readRulesOf } from './group-rules.ts'
+import { forEachOwnBatch, type Reading } from './jobs.ts'
+import { measureGroups } from './lanes.ts'
 
 /** Returns the queues of the processes that have joined at `group`, such as `/shop`, sorted by path. */
 export async function findQueues(
@@ -58,10 +61,64 @@ export async function countJobsBy(
 ): Promise<QueueCounts> {
   const signal = options?.signal
   const [root] = await scanned(source, layout.root, 'node', options)
-  const { isPaused, maxBytes } = isSetUp(root)
-    ? parseSettings(root.data, layout.root)
-    : defaultSettings
-  const counts = {
+  const { isPaused, maxBytes } = settingsIn(root, layout)
+  const tally = new Tally(nowMs)
+  if (isSetUp(root)) {
+    tally.bytes = await measureGroups(source, layout, { signal })
+    await forEachBatch(source, layout, { clock, signal }, (batch) => {
+      onBatch?.(batch)
+      tally.add(batch)
+      tally.bytes += batch.jobs.reduce((sum, job) => sum + weightOf(job), batch.bytes)
+    })
+  }
+  const { bytes, ...counts } = tally.counts()
+  return {
+    ...counts,
+    isPaused,
+    workers: await countWorkers(source, layout, signal),
+    bytes,
+    maxBytes,
+  }
+}
+
+/** Counts the jobs of the group that a read concerns. */
+export async function countGroup(reading: Reading, group: string): Promise<GroupCounts> {
+  const { session, layout, nowMs, signal } = reading
+  const tally = new Tally(nowMs)
+  await forEachOwnBatch(reading, (batch) => {
+    tally.add(batch)
+    tally.bytes += batch.jobs.reduce((sum, job) => sum + groupWeightOf(job), 0)
+  })
+  const settings = settingsIn(await session.find(layout.root, { signal }), layout)
+  const own = await readRulesOf(session, layout, group, { signal })
+  const limits = own.limits ?? (settings.perGroup || {})
+  return {
+    ...tally.counts(),
+    isPaused: own.isPaused ?? settings.isPaused,
+    workers: await countWorkers(session, layout, signal),
+    maxBytes: Math.min(limits.maxBytes ?? Infinity, settings.maxBytes),
+    limits,
+    hasOwnLimits: own.limits !== undefined,
+  }
+}
+
+function settingsIn(root: ReadResult | undefined, layout: QueueLayout): Settings {
+  return isSetUp(root) ? parseSettings(root.data, layout.root) : defaultSettings
+}
+
+async function countWorkers(
+  source: ZnodeSource,
+  layout: QueueLayout,
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  return (await source.exists(layout.workers, { signal }))?.numChildren ?? 0
+}
+
+/** Counts jobs by their states. */
+class Tally {
+  bytes = 0
+  readonly #nowMs: number
+  readonly #counts = {
     waiting: 0,
     delayed: 0,
     sleeping: 0,
@@ -71,29 +128,35 @@ export async function countJobsBy(
     failed: 0,
     done: 0,
   }
-  let [bytes, oldestMs] = [0, Infinity]
-  const byGroup = new Map<string, number>()
-  if (isSetUp(root)) {
-    bytes = await measureWindows(source, layout, { signal })
-    await forEachBatch(source, layout, { clock, signal }, (batch) => {
-      onBatch?.(batch)
-      bytes += batch.bytes
-      for (const job of batch.jobs) {
-        const state = stateOf(job, batch.createdMs, nowMs)
-        bytes += weightOf(job)
-        if (state !== undefined) counts[state] += 1
-        if (state === 'delayed' && job.step?.type === 'sleep') counts.sleeping += 1
-        if (state === 'delayed' && job.step?.type === 'waitFor') counts.awaitingSignal += 1
-        if (isRetrying(job)) counts.retrying += 1
-        if (state !== 'waiting') continue
-        oldestMs = Math.min(oldestMs, dueMsOf(job, batch.createdMs))
-        if (job.group !== undefined) byGroup.set(job.group, (byGroup.get(job.group) ?? 0) + 1)
-      }
-    })
+  readonly #waitingByGroup = new Map<string, number>()
+  #oldestMs = Infinity
+
+  constructor(nowMs: number) {
+    this.#nowMs = nowMs
   }
-  const workers = (await source.exists(layout.workers, { signal }))?.numChildren ?? 0
-  const oldestWaitingMs = counts.waiting === 0 ? undefined : Math.max(0, nowMs - oldestMs)
-  const largestGroup = byGroup.values().reduce((most, count) => Math.max(most, count), 0)
-  const groups = { waitingGroups: byGroup.size, largestGroup }
-  return { ...counts, oldestWaitingMs, ...groups, isPaused, workers, bytes, maxBytes }
+
+  add({ jobs, createdMs }: JobBatch): void {
+    const [counts, byGroup] = [this.#counts, this.#waitingByGroup]
+    for (const job of jobs) {
+      const state = stateOf(job, createdMs, this.#nowMs)
+      if (state !== undefined) counts[state] += 1
+      if (state === 'delayed' && job.step?.type === 'sleep') counts.sleeping += 1
+      if (state === 'delayed' && job.step?.type === 'waitFor') counts.awaitingSignal += 1
+      if (isRetrying(job)) counts.retrying += 1
+      if (state !== 'waiting') continue
+      this.#oldestMs = Math.min(this.#oldestMs, dueMsOf(job, createdMs))
+      if (job.group !== undefined) byGroup.set(job.group, (byGroup.get(job.group) ?? 0) + 1)
+    }
+  }
+
+  counts(): Omit<QueueCounts, 'isPaused' | 'workers' | 'maxBytes'> {
+    const [counts, byGroup] = [this.#counts, this.#waitingByGroup]
+    return {
+      ...counts,
+      oldestWaitingMs: counts.waiting === 0 ? undefined : Math.max(0, this.#nowMs - this.#oldestMs),
+      waitingGroups: byGroup.size,
+      largestGroup: byGroup.values().reduce((most, count) => Math.max(most, count), 0),
+      bytes: this.bytes,
+    }
+  }
 }

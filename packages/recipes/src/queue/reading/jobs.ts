@@ -8,7 +8,15 @@ import { holdsId, idOf, jobAt, type Job, type JobBatch } from '../format/job-bat
 import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
 import { dueMsOf, stateOf } from '../life/phase.ts'
 import type { ListedJob, StoredJob } from '../types.ts'
-import { dataIn, dataPathOf, readBatches, readIds } from './batches.ts'
+import {
+  batchesPerRead,
+  dataIn,
+  dataPathOf,
+  forEachBatch,
+  readBatches,
+  readIds,
+  yieldToEventLoop,
+} from './batches.ts'
 
 /** What a read needs. */
 export interface Reading {
@@ -18,6 +26,8 @@ export interface Reading {
   /** The leader's time. */
   readonly nowMs: number
   readonly signal: AbortSignal
+  /** Set if the read concerns one group: its name, and those of the batches that have its jobs. */
+  readonly group?: { readonly name: string; readonly batches: readonly string[] } | undefined
 }
 
 export interface LocatedJob {
@@ -55,28 +65,40 @@ export async function jobIn(
 }
 
 export async function getJob(reading: Reading, id: string): Promise<StoredJob | undefined> {
-  const { session, layout, signal, nowMs } = reading
   for (let missedZxid: number | undefined; ;) {
     const found = await locateJob(reading, id)
-    const listed = found && listedJobOf(found.batch, found.job, nowMs)
-    if (found === undefined || listed === undefined || found.job.isTombstone) return undefined
-    const { place, batch, job } = found
-    const paths = [dataPathOf(layout, place, job), layout.attachment(place, 'result')]
-    const [data, result] = await findEach(session, paths, { signal })
-    const isResultGone = job.resultBytes !== undefined && result === undefined
-    if (data !== undefined && !isResultGone) {
-      const value = job.state === 'done' && result ? unpackValue(result.data) : undefined
-      return { ...listed, data: unpackValue(dataIn(data.data, job)), result: value }
-    }
-    // The job has gone meanwhile, and another may have its id.
-    if (missedZxid === batch.mzxid) return undefined
-    missedZxid = batch.mzxid
+    const listed = found && listedJobOf(found.batch, found.job, reading.nowMs)
+    if (found === undefined || listed === undefined) return undefined
+    const stored = await withValues(reading, found, listed)
+    // Otherwise the job has gone meanwhile, and another may have its id.
+    if (stored !== undefined || missedZxid === found.batch.mzxid) return stored?.job
+    missedZxid = found.batch.mzxid
   }
 }
 
-export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob | undefined {
+/** Reads the data and the result of a job. Returns `undefined` if they are gone. */
+export async function withValues(
+  { session, layout, signal }: Reading,
+  { place, job }: LocatedJob,
+  listed: ListedJob,
+): Promise<{ job: StoredJob; dataZxid: number } | undefined> {
+  if (job.isTombstone === true) return undefined
+  const paths = [dataPathOf(layout, place, job), layout.attachment(place, 'result')]
+  const [data, result] = await findEach(session, paths, { signal })
+  if (data === undefined || (job.resultBytes !== undefined && result === undefined))
+    return undefined
+  const value = job.state === 'done' && result ? unpackValue(result.data) : undefined
+  const values = { data: unpackValue(dataIn(data.data, job)), result: value }
+  return { job: { ...listed, ...values }, dataZxid: data.stat.mzxid }
+}
+
+export function listedJobOf(
+  batch: JobBatch,
+  job: Job,
+  nowMs: number,
+  state = stateOf(job, batch.createdMs, nowMs),
+): ListedJob | undefined {
   const { name, priority, createdMs } = batch
-  const state = stateOf(job, createdMs, nowMs)
   if (state === undefined) return undefined
   const { key, group, attempts = 0, startedMs, endedMs, error, progress, step } = job
   const hasStarted = job.state !== undefined && startedMs !== undefined
@@ -87,7 +109,7 @@ export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob
     group,
     priority,
     attempts,
-    addedAt: new Date(createdMs),
+    addedAt: new Date(job.addedMs ?? createdMs),
     dueAt: job.state === undefined ? new Date(dueMsOf(job, createdMs)) : undefined,
     // Each of the two times is an estimate of the leader's clock.
     startedAt: hasStarted ? new Date(Math.min(startedMs, endedMs ?? Infinity)) : undefined,
@@ -96,5 +118,26 @@ export function listedJobOf(batch: JobBatch, job: Job, nowMs: number): ListedJob
     onFailed: job.hook,
     step,
     progress: progress === undefined ? undefined : unpackValue(Buffer.from(progress, 'base64')),
+  }
+}
+
+/** Calls back with each batch that a read concerns. For a group, it has only the jobs of that. */
+export async function forEachOwnBatch(
+  reading: Reading,
+  onBatch: (batch: JobBatch) => void,
+): Promise<void> {
+  const { session, layout, clock, signal, group } = reading
+  if (group === undefined) return forEachBatch(session, layout, reading, onBatch)
+  for (let from = 0; from < group.batches.length; from += batchesPerRead) {
+    if (from > 0) await yieldToEventLoop(clock)
+    const some = await readBatches(
+      session,
+      layout,
+      group.batches.slice(from, from + batchesPerRead),
+      { signal },
+    )
+    for (const batch of some.values())
+      if (batch !== undefined)
+        onBatch({ ...batch, jobs: batch.jobs.filter((job) => job.group === group.name) })
   }
 }

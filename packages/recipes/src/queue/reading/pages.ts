@@ -39,7 +39,7 @@ export class Pages {
         if (batch.name === after?.batch && isPassed(job.at, after.at)) continue
         if (!isSelected(job, batch.createdMs, reading.nowMs)) continue
         if (last !== undefined && jobs.length === limit) {
-          this.#keep(keyOf(order, last.place), last, reading.nowMs)
+          this.#keep(keyOf(reading, order, last.place), last, reading.nowMs)
           return { jobs, next: formatPlace(last.place) }
         }
         jobs.push(listedJobOf(batch, job, reading.nowMs) as ListedJob)
@@ -54,7 +54,7 @@ export class Pages {
     reading: Reading,
     { order, after }: PageRequest,
   ): AsyncGenerator<Cursor & { readonly batch: JobBatch }> {
-    const key = keyOf(order, after)
+    const key = keyOf(reading, order, after)
     const kept = this.#cursors.get(key)
     this.#cursors.delete(key)
     let isWanted = (name: string): boolean =>
@@ -75,8 +75,8 @@ export class Pages {
   }
 }
 
-function keyOf(order: Order, after: JobPlace | undefined): string {
-  return after === undefined ? '' : `${order} ${formatPlace(after)}`
+function keyOf({ group }: Reading, order: Order, after: JobPlace | undefined): string {
+  return after === undefined ? '' : `${order} ${formatPlace(after)} ${group?.name ?? ''}`
 }
 
 async function* batchesAt(

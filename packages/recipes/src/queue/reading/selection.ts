@@ -12,19 +12,22 @@ interface SelectionOptions {
   readonly state?: unknown
   readonly error?: unknown
   readonly olderThanMs?: unknown
+  /** It is checked already. */
+  readonly group?: string | undefined
 }
 
 /** Never selects a job that only waits for its deletion. Throws `BAD_OPTION`. */
-export function selectionOf({ state, error, olderThanMs = 0 }: SelectionOptions): Selection {
+export function selectionOf({ state, error, group, olderThanMs = 0 }: SelectionOptions): Selection {
   const wanted = wordOption(state, 'state', jobStates)
   const minAgeMs = checkLongTime(olderThanMs, 'olderThanMs')
   if (error !== undefined && !isErrorGroupId(error))
     throw badOption('error', error, 'expected the id of a group that errors() has returned')
   const hasError = error === undefined ? undefined : inErrorGroup(error)
   return (job, createdMs, nowMs) => {
+    if (group !== undefined && job.group !== group) return false
     const found = stateOf(job, createdMs, nowMs)
     if (found === undefined || found !== (wanted ?? found)) return false
-    const sinceMs = isFinished(job) ? (job.endedMs ?? createdMs) : createdMs
-    return (minAgeMs === 0 || nowMs - sinceMs >= minAgeMs) && (hasError?.(job) ?? true)
+    const sinceMs = (isFinished(job) ? job.endedMs : job.addedMs) ?? createdMs
+    return (minAgeMs === 0 || nowMs - sinceMs >= minAgeMs) && (hasError?.(job, found) ?? true)
   }
 }

@@ -40,6 +40,8 @@ export interface Agenda {
   readonly usage: Usage
   /** The number of jobs to claim for free slots, and in all. */
   readonly room: { readonly free: number; readonly total: number }
+  /** True if the plan may claim jobs that wait for others of their groups. */
+  readonly mayStandBy: boolean
   /** True if jobs wait only because this worker's jobs do not end. */
   readonly isSaturated: boolean
 }
@@ -58,7 +60,7 @@ export function agendaOf(facts: WorkerFacts): Agenda {
 
   // The index does not have a returned job yet, so the next claim would overtake it.
   const mayClaim = facts.mayClaim && index !== undefined && !claims.hasReturned
-  const slotCount = rules.concurrency - claims.held.size
+  const slotCount = rules.concurrency - claims.held.size + claims.standby.waiting.size
   const isLimited = isThrottled(settings)
   const free = isLimited ? Math.min(slotCount, roomOf(usage, settings, nowMs)) : slotCount
   const mayPrefetch = !isLimited && groupRateOf(settings.perGroup) === false
@@ -93,8 +95,8 @@ export function agendaOf(facts: WorkerFacts): Agenda {
     dropsHistory: historyMs <= nowMs,
     usage,
     room: { free, total },
-    isSaturated:
-      (wantsJobs && hasNoSlot && claims.held.size > 0) || (mayClaim && fillsGroup(facts, index)),
+    mayStandBy: mayClaim && !isLimited,
+    isSaturated: wantsJobs && hasNoSlot && claims.held.size > 0,
   }
 }
 
@@ -104,14 +106,6 @@ function startableSinceMs(index: JobIndex, { quarantinedCount }: Claims): number
   if (quarantinedCount === 0 && (index.quarantined ?? groups.quarantined) !== undefined)
     return -Infinity
   return Math.min(index.startableSinceMs, groups.startableSinceMs)
-}
-
-/** Returns true if jobs of a group wait for the end of one that this worker runs. */
-function fillsGroup({ state, claims }: WorkerFacts, { groups }: JobIndex): boolean {
-  if (state.settings.value.perGroup === false) return false
-  for (const { job } of claims.held)
-    if (job.group !== undefined && groups.isSaturated(job.group)) return true
-  return false
 }
 
 /** The longer ago the leader's clock was sampled, the less is known of it. So a long wait ends when the time may have come, and the writer takes a new sample. */

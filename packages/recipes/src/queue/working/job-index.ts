@@ -15,6 +15,7 @@ import { parsePlace } from '../format/layout.ts'
 import { GroupIndex, type Sliced, type Startable, type Times } from '../groups/group-index.ts'
 import { isQuarantined } from '../life/attempts.ts'
 import { dueMsOf, isClaimable, isClaimed, isDelayed, isFinished } from '../life/phase.ts'
+import { RulesCopy } from '../reading/group-rules.ts'
 import { LogSizes } from '../steps/log-sizes.ts'
 import { FinishedJobs } from './finished-jobs.ts'
 import { KeyLines, type InLines } from './key-lines.ts'
@@ -30,6 +31,8 @@ export interface IndexOwner {
   readonly mayRun: (batch: string, job: Job) => boolean
   /** Gets the worker of each running job. */
   readonly onClaimer: (worker: string) => void
+  /** The rules of the groups, read before the batches. */
+  readonly rules?: RulesCopy
 }
 
 /** A batch, with the values that it is ordered by. */
@@ -80,7 +83,7 @@ export class JobIndex {
   constructor(times: Times, batches: JobBatch[], owner: IndexOwner) {
     this.#owner = owner
     this.#times = times
-    this.groups = new GroupIndex(times)
+    this.groups = new GroupIndex(times, owner.rules)
     batches.sort((a, b) => a.czxid - b.czxid || (a.name < b.name ? -1 : 1))
     for (const batch of batches) this.onWatched(batch.name, batch)
   }
@@ -203,6 +206,15 @@ export class JobIndex {
       for (const job of batch.jobs) if (isClaimed(job)) onJob(job, batch.name)
   }
 
+  /** Returns true if another job waits for the key of this one. */
+  holdsBackKey({ job: { key = '' }, place }: JobRecord): boolean {
+    const entry = this.#entries.get(place.batch)
+    if (entry?.links?.get(key)?.next !== undefined) return true
+    return (
+      entry?.jobs.some((job) => job.key === key && job.at > place.at && !isFinished(job)) === true
+    )
+  }
+
   /** Yields the running jobs that were removed or replaced. */
   *discarded(): Generator<JobRecord> {
     for (const { batch } of this.#discarded)
@@ -275,7 +287,7 @@ export class JobIndex {
     this.#heapOf(entry).toggle(entry, readyMs !== Infinity)
     this.#delayed.toggle(entry, delayedMs !== Infinity)
     this.#quarantined.toggle(entry, hasQuarantined)
-    this.groups.set(entry, grouped, localMs)
+    this.groups.set(entry, grouped && byDueTime(grouped, createdMs), localMs)
   }
 
   /** Goes by what is stored, since an end that is only assumed may still need its claim. */
@@ -293,7 +305,10 @@ export class JobIndex {
 
   #readyJobs(entry: Entry): Job[] {
     const { batch, orderedMs } = entry
-    return this.#unblockedJobs(entry).filter((job) => !isDelayed(job, batch.createdMs, orderedMs))
+    const ready = this.#unblockedJobs(entry).filter(
+      (job) => !isDelayed(job, batch.createdMs, orderedMs),
+    )
+    return byDueTime(ready, batch.createdMs)
   }
 
   /** Returns the waiting and delayed jobs, and the due hooks, that no other job holds back. */
@@ -328,6 +343,12 @@ export class JobIndex {
   #heapOf({ isOwn }: Entry): Heap<Entry> {
     return isOwn ? this.#own : this.#foreign
   }
+}
+
+/** Sorts jobs of one batch. Mostly all were due at its creation. */
+function byDueTime(jobs: Job[], createdMs: number): Job[] {
+  if (jobs.every(({ dueMs, delayMs }) => (dueMs ?? delayMs) === undefined)) return jobs
+  return jobs.sort((a, b) => dueMsOf(a, createdMs) - dueMsOf(b, createdMs))
 }
 
 function toggle(set: TransientSet<Entry>, entry: Entry, isIn: boolean): void {

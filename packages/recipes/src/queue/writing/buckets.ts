@@ -2,7 +2,7 @@
 import type { Session, Transaction } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { ignoring } from '../../support/error-codes.ts'
-import { isInLane } from '../format/lanes.ts'
+import { isOfGroups } from '../format/lanes.ts'
 import { bucketCount, bucketsOf, type QueueLayout } from '../format/layout.ts'
 
 /**
@@ -72,7 +72,7 @@ export async function deleteBuckets(
 async function readBuckets(session: Session, { folders }: QueueLayout): Promise<string[]> {
   const lists = folders.map(async (folder) => {
     const names = await session.children(folder).catch(ignoring('NO_NODE'))
-    return names?.filter((name) => !isInLane(name)).map((name) => `${folder}/${name}`) ?? []
+    return names?.filter((name) => !isOfGroups(name)).map((name) => `${folder}/${name}`) ?? []
   })
   return (await Promise.all(lists)).flat()
 }

@@ -3,8 +3,10 @@ import type { ReadResult } from '@conclave/core'
 import type { PendingCall } from '../../support/calls/call-timeouts.ts'
 import type { Urgency } from '../format-guard.ts'
 import type { JobPlace } from '../format/layout.ts'
+import type { RulesKind } from '../format/settings.ts'
 import { Draft } from './draft.ts'
 import type { Room } from './evictor.ts'
+import { GroupRoom } from './group-room.ts'
 
 /** What a change returns if it has done nothing, and must be applied to the next draft. */
 export const deferred = Symbol('deferred')
@@ -39,6 +41,10 @@ export interface Reads {
   readonly size?: true
   /** Asks for the latest format: as soon as no process of 0.13.0 is left, or once a rollback is no longer promised. */
   readonly format?: Urgency | undefined
+  /** Asks for a queue that is set up for such rules of groups. */
+  readonly groupRules?: RulesKind | undefined
+  /** True if it adds a job with a group. It may then need the sizes of the groups. */
+  readonly groupSizes?: boolean
 }
 
 /** What a change can know beside the draft. */
@@ -47,6 +53,9 @@ export interface ChangeContext {
   readonly what: string
   readonly maxBytes: number
   readonly hasLatestFormat: boolean
+  readonly groupRules: RulesKind | undefined
+  /** Set if groups have caps, or if the queue has groups and is nearly full. */
+  readonly groupRoom: GroupRoom | undefined
   /** True if the queue has a rate for each group. */
   readonly hasWindows: boolean
   /** The size of the queue before the transaction. */

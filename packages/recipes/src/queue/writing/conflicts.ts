@@ -1,6 +1,7 @@
 /** Counts a writer's conflicts in a row, and says how to go on after them. */
 import type { CoordinationError } from '@conclave/core'
 import { isConflict } from '../../support/writes/retry.ts'
+import { parseRulesFence } from '../format/group-rules.ts'
 import { parseFence } from '../format/lanes.ts'
 
 /** So many conflicts are retried at once, and in full. */
@@ -32,7 +33,9 @@ export class Conflicts {
     this.#count += 1
     const { code, path } = error as CoordinationError
     // A lost race for a fence shows as a missing znode, which is another one each time.
-    const hasFenceMoved = path !== this.#lastPath && parseFence(path ?? '') !== undefined
+    const hasFenceMoved =
+      path !== this.#lastPath &&
+      (parseFence(path ?? '') ?? parseRulesFence(path ?? '')) !== undefined
     this.#lastPath = path
     this.#unexplainedCount =
       code === 'BAD_VERSION' || hasFenceMoved ? 0 : this.#unexplainedCount + 1

@@ -1,9 +1,10 @@
 /** Turns a draft into the operations of a transaction. */
 import { Buffer } from 'node:buffer'
 import type { Bytes, Stat, Transaction } from '@conclave/core'
+import { rulesFenceName } from '../format/group-rules.ts'
+import { formatBatch, type JobBatch } from '../format/job-batch.ts'
 import { fenceName, laneName } from '../format/lanes.ts'
 import { formatPlace, type QueueLayout } from '../format/layout.ts'
-import { formatBatch, type JobBatch } from '../format/job-batch.ts'
 import type { Batches } from '../reading/batches.ts'
 import type { Draft } from './draft.ts'
 
@@ -51,7 +52,8 @@ export function addOperations(
   for (const { log, index, wasStored, value } of draft.entries.values())
     write(txn, layout.entry(log, index), wasStored, value)
   for (const [path, { data, version }] of draft.records)
-    if (version === undefined) txn.create(path, data)
+    if (version === undefined) write(txn, path, false, data)
+    else if (data === undefined) txn.delete(path, version)
     else txn.set(path, data, version)
   addLaneOperations(txn, layout, draft)
 
@@ -77,14 +79,19 @@ export function addOperations(
 
 /** The fences come last, so that a watch has reported the rest before them. Each is deleted first, which a quota lets pass. */
 function addLaneOperations(txn: Transaction, layout: QueueLayout, draft: Draft): void {
+  const { checkedRulesFence: checked, passedRulesFence: passed } = draft
+  if (checked !== undefined) txn.check(layout.ofGroups(rulesFenceName(checked)), -1)
   for (const [lane, number] of draft.fences)
-    if (number === 0) txn.create(layout.inLane(laneName(lane)))
+    if (number === 0) txn.create(layout.ofGroups(laneName(lane)))
   for (const [name, { wasStored, value }] of draft.windows)
-    write(txn, layout.inLane(name), wasStored, value)
+    write(txn, layout.ofGroups(name), wasStored, value)
   for (const [lane, number] of draft.fences) {
-    if (number > 0) txn.delete(layout.inLane(fenceName({ lane, number })))
-    txn.create(layout.inLane(fenceName({ lane, number: number + 1 })))
+    if (number > 0) txn.delete(layout.ofGroups(fenceName({ lane, number })))
+    txn.create(layout.ofGroups(fenceName({ lane, number: number + 1 })))
   }
+  if (passed === undefined) return
+  txn.delete(layout.ofGroups(rulesFenceName(passed)))
+  txn.create(layout.ofGroups(rulesFenceName(passed + 1)))
 }
 
 function write(txn: Transaction, path: string, wasStored: boolean, data: Bytes | undefined): void {

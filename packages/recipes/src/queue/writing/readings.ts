@@ -37,8 +37,9 @@ export async function read(
   wanted: Wanted,
 ): Promise<Readings> {
   const latest = { read: 'linearizable' } as const
-  const stored = wanted.records.length > 0 ? await findEach(session, wanted.records, latest) : []
-  const records = new Map(wanted.records.map((path, at) => [path, stored[at]]))
+  const paths = [...new Set(wanted.records)]
+  const stored = paths.length > 0 ? await findEach(session, paths, latest) : []
+  const records = new Map(paths.map((path, at) => [path, stored[at]]))
   const places = await readIds(session, layout, wanted.ids, latest)
   const placeOf = (id: string): JobPlace[] => [places.get(id) ?? parsePlace(id) ?? []].flat()
   const named = wanted.ids.flatMap(placeOf)

@@ -1,0 +1,48 @@
+/**
+ * The room of each group in one draft. A group can have a cap. And a full queue keeps a *reserve* for small groups, so that the
+ * flood of one does not refuse the jobs of all.
+ */
+import type { Limits } from '../format/settings.ts'
+import { noGroup, type GroupView } from '../reading/group-directory.ts'
+
+/** As parts of `maxBytes`: the reserve, and the size below which a group may use it. */
+const reserve = { part: 1 / 8, smallPart: 1 / 64 }
+
+export class GroupRoom {
+  readonly #view: GroupView
+  readonly #limits: Limits
+  /** What the draft has added to each group. */
+  readonly #added = new Map<string, number>()
+  #smallBytes: number | undefined
+
+  constructor(view: GroupView, limits: Limits) {
+    this.#view = view
+    this.#limits = limits
+  }
+
+  bytesOf(group = noGroup): number {
+    return (this.#view.groups.get(group)?.bytes ?? 0) + (this.#added.get(group) ?? 0)
+  }
+
+  capOf(group: string): number {
+    const limits = this.#view.rules.byGroup.get(group)?.limits ?? this.#limits.perGroup
+    return limits === false ? Infinity : (limits.maxBytes ?? Infinity)
+  }
+
+  /** `queueBytes` is what the queue would hold with this job. Children and steps can take it far beyond its limit. */
+  hasReserveFor(group: string | undefined, bytes: number, queueBytes: number): boolean {
+    const { maxBytes } = this.#limits
+    const [reserveBytes, smallBytes] = [reserve.part * maxBytes, reserve.smallPart * maxBytes]
+    if (this.bytesOf(group) >= smallBytes) return false
+    if (queueBytes <= maxBytes + reserveBytes) return true
+    this.#smallBytes ??= this.#view.groups
+      .values()
+      .reduce((sum, one) => sum + (one.bytes < smallBytes ? one.bytes : 0), 0)
+    const addedBytes = this.#added.values().reduce((sum, one) => sum + one, bytes)
+    return this.#smallBytes + addedBytes <= reserveBytes
+  }
+
+  onAdded(group = noGroup, bytes = 0): void {
+    this.#added.set(group, (this.#added.get(group) ?? 0) + bytes)
+  }
+}
