@@ -97,6 +97,40 @@ test('a method has steps, and gets its signal', async () => {
   await nest.close()
 })
 
+test('a method runs children, and compensates for their errors and for a cancellation', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const seen: string[] = []
+  class Orders {
+    @QueueWorker('orders')
+    async fulfil({ id, step, sleep, waitFor, run }: QueueJob): Promise<void> {
+      try {
+        await Promise.race([waitFor('approved', { timeoutMs: 60_000 }), sleep('cool-off', 5_000)])
+        await run('ship', nest.get(App).queue('shipments'), id)
+      } catch (error) {
+        await step('refund', () => seen.push(`refund ${id}: ${(error as Error).message}`))
+        throw error
+      }
+    }
+
+    @QueueWorker('shipments')
+    ship({ data, fatal }: QueueJob<string>): void {
+      if (data === 'b') throw fatal(new Error('sold out'))
+      seen.push(`ship ${data}`)
+    }
+  }
+  const nest = await startNest(group, [Orders])
+  const orders = nest.get(App).queue('orders')
+
+  await orders.addAll(['a', 'b', 'c'].map((id) => ({ data: 1, id })))
+  await orders.signal('a', 'approved')
+  await group.advance(1_000)
+  await orders.cancel('c')
+  await group.advance(10_000)
+
+  expect(seen).toEqual(['ship a', 'refund c: the job was cancelled', 'refund b: sold out'])
+  await nest.close()
+})
+
 test('perGroup applies, and the method gets the group of its job', async () => {
   await using group = await ensemble({ peers: 1 })
   const started: unknown[] = []

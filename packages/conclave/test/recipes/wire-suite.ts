@@ -156,6 +156,41 @@ export function wireSuite(
       await Promise.all(apps.map((app) => app.close()))
     })
 
+    test('a job takes signals over restarts, fans out, and compensates when it is cancelled', async () => {
+      const address = await servers()
+      const options = { onError: () => undefined }
+      await using app = await join(address, '/payroll', options)
+      await using other = await join(address, '/payroll', options)
+      const payments = app.queue<number, number>('payments')
+      const refunds: unknown[] = []
+      other.queue<number, number>('payments').work(({ data }) => data * 2)
+      app.queue<number>('months').work(async ({ data, waitFor, runAll, step, restart }) => {
+        try {
+          const { value = 0 } = await waitFor<number>('staff', { timeoutMs: 600_000 })
+          const jobs = Array.from({ length: value }, () => ({ data: 1 }))
+          const outcomes = await runAll('pay', payments, jobs)
+          data += outcomes.filter((one) => one.status === 'fulfilled' && one.value === 2).length
+        } catch (error) {
+          await step('refund', () => refunds.push(data))
+          throw error
+        }
+        throw restart(data)
+      })
+      const months = other.queue<number>('months')
+
+      await months.add(0, { id: 'a' })
+      for (const id of ['may', 'may', 'june']) await months.signal('a', 'staff', 300, { id })
+      await expect
+        .poll(() => months.get('a'), { timeout: 60_000 })
+        .toMatchObject({ data: 600, state: 'delayed' })
+      expect(await months.cancel('a')).toBe(true)
+
+      await expect
+        .poll(() => months.get('a'), { timeout: 60_000 })
+        .toMatchObject({ state: 'failed', error: { code: 'CANCELLED' } })
+      expect(refunds).toEqual([600])
+    })
+
     test('channels route messages, and continue in a new session', async () => {
       const address = await servers()
       const apps = await Promise.all([join(address, '/routing'), join(address, '/routing')])
