@@ -66,8 +66,10 @@ async function retryFailed(process: QueueProcess): Promise<void> {
   await add(process, [{ habit: 'doomed', id: newId(process) }])
   await clock.sleep(member.random.integer(1, 100))
   const failed = await jobsIn(queue, 'failed').catch(ignore)
-  if (failed === undefined || failed.size === 0) return
-  const job = world.model.jobs[member.random.pick([...failed.keys()].slice(-2))]!
+  // The others are workflows that were cancelled.
+  const serials = [...(failed?.keys() ?? [])].filter((serial) => serial >= 0)
+  if (serials.length === 0) return
+  const job = world.model.jobs[member.random.pick(serials.slice(-2))]!
   const { id, replace } = job.options
   if (id !== undefined && replace !== true && member.random.chance(0.7))
     await add(process, [{ habit: member.random.pick(['quick', 'slow'] as const), id }])
