@@ -33,6 +33,7 @@ const ownerKeys = [
   ...['token', 'proof', 'release', 'owner', 'publish', 'partition', 'checkpoint', 'commit'],
   ...['plannedAt', 'attempt', 'isManual', 'key', 'group', 'data', 'delete'],
   ...['id', 'progress', 'update', 'fatal', 'later', 'step', 'sleep', 'waitFor'],
+  ...['run', 'runAll', 'restart'],
 ]
 
 /** Returns true for what a recipe passes to its callback, or a copy of that. */

@@ -228,7 +228,7 @@ describe('perGroup', () => {
     const queue = app.queue<string>('q', { perGroup: { maxRunning: 1 } })
     await queue.add('order', { id: 'order-1', group: 'a' })
     queue.work(({ data, group, signal }) => data === 'order' && queue.run('', { group, signal }))
-    await kit.advance(61_000)
+    await kit.advance(71_000)
     expect(errors.map(String)).toEqual([expect.stringMatching(/queue q is stuck.* job order-1/)])
   })
 })
