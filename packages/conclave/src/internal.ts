@@ -5,12 +5,16 @@
 export {
   countQueues,
   encodeName,
+  findWorkflow,
   followTopic,
   jobCondition,
   openMap,
   openQueue,
   queueConditions,
+  readQueueSettings,
+  surveyQueue,
   troubledFirst,
+  type WorkflowCall,
 } from '@conclave/recipes'
 export { fourLetterWords, parseServer, type ServerLine } from '@conclave/zookeeper'
 export { checkMailbox } from './admin/backup/check-mailbox.ts'

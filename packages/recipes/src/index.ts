@@ -38,8 +38,10 @@ export {
 export type { Place } from './overview/places.ts'
 export {
   countQueues,
+  isGroupPaused,
   queueConditions,
   queuePathOf,
+  readQueueSettings,
   surveyQueue,
   troubledQueuesFirst,
   type QueueCondition,
@@ -148,6 +150,13 @@ export { findForeignRows } from './queue/outbox/foreign-rows.ts'
 export { isThenable } from './support/calls/thenable.ts'
 export { findJob, openQueue } from './queue/calls/open-queue.ts'
 export { countDoneJobs, findQueues } from './queue/reading/inspection.ts'
+export type { GroupSummary } from './queue/reading/largest-groups.ts'
+export {
+  findWorkflow,
+  type Workflow,
+  type WorkflowCall,
+  type WorkflowChild,
+} from './queue/reading/workflow.ts'
 export type {
   AddAllError,
   AddCall,

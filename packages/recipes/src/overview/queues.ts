@@ -5,9 +5,13 @@
 import type { Call, ZnodeSource } from '@conclave/core'
 import type { JobBatch } from '../queue/format/job-batch.ts'
 import { QueueLayout } from '../queue/format/layout.ts'
+import { isSetUp, parseSettings, type Limits } from '../queue/format/settings.ts'
 import { ErrorGroups } from '../queue/reading/error-groups.ts'
+import { readGroupRules, readRulesOf } from '../queue/reading/group-rules.ts'
 import { countJobs } from '../queue/reading/inspection.ts'
+import { LargestGroups, type GroupSummary } from '../queue/reading/largest-groups.ts'
 import type { JobErrorGroup, QueueCounts } from '../queue/types.ts'
+import { scanned } from '../support/calls/scanned.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { byPath, lastOf, parentOf, placeOf, type Place } from './places.ts'
 
@@ -70,16 +74,50 @@ export async function countQueues(
   return troubledQueuesFirst(queues)
 }
 
-/** Counts a queue, and groups its errors in the same scan. Returns `undefined` if the path has no queue. */
+/** What one scan of a queue's jobs finds. */
+export interface QueueSurvey {
+  readonly queue: QueueState
+  readonly errors: readonly JobErrorGroup[]
+  /** The 100 largest groups, and all that are paused or have their own limits, the largest first. */
+  readonly groups: readonly GroupSummary[]
+}
+
+/** Counts a queue, its errors and its groups. Returns `undefined` if the path has no queue. */
 export async function surveyQueue(
   source: ZnodeSource,
   path: string,
   nowMs: number,
   call: Call,
-): Promise<{ queue: QueueState; errors: JobErrorGroup[] } | undefined> {
-  const groups = new ErrorGroups(nowMs)
-  const queue = await countQueue(source, path, nowMs, call, (batch) => groups.add(batch))
-  return queue && { queue, errors: groups.largest() }
+): Promise<QueueSurvey | undefined> {
+  const [errors, groups] = [new ErrorGroups(nowMs), new LargestGroups(nowMs)]
+  const queue = await countQueue(source, path, nowMs, call, (batch) => {
+    errors.add(batch)
+    groups.add(batch)
+  })
+  const settings = queue && (await readQueueSettings(source, path, call))
+  if (queue === undefined || settings === undefined) return undefined
+  const rules = await readGroupRules(source, new QueueLayout(path), call)
+  return { queue, errors: errors.largest(), groups: groups.summaries(rules, settings.perGroup) }
+}
+
+/** Returns the stored options of the queue at `path`; `undefined` if there is none. */
+export async function readQueueSettings(
+  source: ZnodeSource,
+  path: string,
+  call: Call,
+): Promise<Limits | undefined> {
+  const [root] = await scanned(source, path, 'node', call)
+  return isSetUp(root) ? parseSettings(root.data, path) : undefined
+}
+
+/** Returns true if a group itself is paused, whether or not its queue is. */
+export async function isGroupPaused(
+  source: ZnodeSource,
+  path: string,
+  group: string,
+  call: Call,
+): Promise<boolean> {
+  return (await readRulesOf(source, new QueueLayout(path), group, call)).isPaused === true
 }
 
 async function countQueue(
