@@ -191,6 +191,93 @@ test('an operator deletes a queue that has jobs only with --drop-jobs', async ()
   expect(await app.queues()).toEqual([])
 })
 
+test('an operator finds the largest group, and counts, lists, pauses, retries and clears only that', async () => {
+  const queue = (await service('/tenants')).queue('sync', { perGroup: { maxRunning: 2 } })
+  await queue.addAll(['acme', 'acme', 'globex'].map((group) => ({ data: 1, group })))
+  const worker = queue.work(({ fatal }) => fatal('down'))
+  await vi.waitFor(async () => expect((await queue.counts()).failed).toBe(3), 60_000)
+  await worker.stop()
+  const ofAcme = async (verb: string, ...args: string[]) =>
+    (await queues(verb, 'sync', '--group', 'acme', ...args)).out
+
+  expect(await ofAcme('pause')).toBe('paused group acme of /tenants/queues/sync\n')
+  expect((await queues('groups', 'sync')).out).toMatch(
+    /^GROUP .*\nacme .* 2 +yes +perGroup: max-running 2\nglobex .* 1 +no .*\n$/,
+  )
+  expect(await ofAcme('errors')).toMatch(/\n\w{12} +2 +0 /)
+  expect(await ofAcme('retry-all')).toBe('retried 2 jobs\n')
+  expect(await ofAcme('counts')).toMatch(/\nacme +paused +2 /)
+  expect((await ofAcme('list')).match(/acme|globex/g)).toEqual(['acme', 'acme'])
+  await ofAcme('resume')
+  expect(await ofAcme('clear', '--state', 'failed')).toBe('removed 0 jobs\n')
+  expect(await ofAcme('clear', '--state', 'waiting')).toBe('removed 2 jobs\n')
+  expect(await queue.counts()).toMatchObject({ failed: 1, waiting: 0 })
+  expect(await queue.counts({ group: 'acme' })).toMatchObject({ isPaused: false })
+})
+
+test('an operator shows, sets and lifts the limits of a group and of its queue', async () => {
+  await (await service('/limited')).queue('crm', { perGroup: { maxRunning: 2 } }).add(1)
+  const limits = async (...args: string[]) => (await queues('limits', 'crm', ...args)).out
+  const acme = ['--group', 'acme']
+
+  expect(await limits(...acme, '--max-running', '4', '--rate', '50/1000')).toBe(
+    'own: max-running 4, rate 50/1000\n',
+  )
+  expect(await limits(...acme, '--rate', 'none')).toBe('own: none\n')
+  expect(await limits(...acme, '--reset')).toBe('perGroup: max-running 2\n')
+  await limits('--max-running', '9', '--rate', '5/1000', '--max-bytes', '1000000')
+  expect(await limits('--max-running', 'none')).toBe(
+    'queue: rate 5/1000, max-bytes 1000000\nperGroup: max-running 2\n',
+  )
+})
+
+test('an operator lists the calls of a workflow, signals it, and watches it to its end', async () => {
+  const app = await service('/followed')
+  const [queue, labels] = [app.queue('sales'), app.queue('labels')]
+  labels.work(({ fatal }) => fatal(new Error('no paper')))
+  queue.work(async (job) => {
+    await job.step('charge', () => secret)
+    await job.runAll('print', labels, [{ data: 1, id: 'label' }])
+    return (await job.waitFor('approved', { timeoutMs: 3_600_000 })).value
+  })
+  await queue.add(1, { id: 'sale' })
+  await vi.waitFor(async () => expect((await queue.counts()).awaitingSignal).toBe(1), 60_000)
+
+  expect((await queues('calls', 'sales', 'sale')).out).toMatch(
+    /^sale is delayed\nCALL .*\nstep +charge +done .*\nrun +print +done .*\nchild +label +failed .*no paper\nwaitFor +approved +waiting .*\n$/,
+  )
+  expect((await queues('calls', 'sales', 'sale', '--json')).out).not.toContain(secret)
+  expect((await queues('retry', 'labels', 'label')).notes).toContain(
+    'is a child; retry its parent sale in /followed/queues/sales',
+  )
+  const first = Promise.withResolvers<string>()
+  const watching = run(['queues', 'watch', 'sales', 'sale', '--to', shared().to], {
+    onOutput: first.resolve,
+  })
+  expect(JSON.parse(await first.promise)).toMatchObject({ state: 'delayed' })
+  expect((await queues('signal', 'sales', 'sale', 'approved', '"ada"')).out).toBe(
+    'signalled sale\n',
+  )
+  const { code, out } = await watching
+  expect([code, JSON.parse(out.trimEnd().split('\n').at(-1)!)]).toMatchObject([
+    0,
+    { state: 'done', result: 'ada' },
+  ])
+})
+
+test('watch exits with 1 for a job that an operator has cancelled', async () => {
+  const queue = (await service('/cancelled')).queue('trips')
+  queue.work(({ sleep }) => sleep('holiday', 3_600_000))
+  await queue.add(1, { id: 'trip' })
+
+  expect((await queues('cancel', 'trips', 'trip')).out).toBe('cancelled trip\n')
+
+  expect(await queues('watch', 'trips', 'trip')).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('CANCELLED') as string,
+  })
+})
+
 test('a mistake is refused with the right words', async () => {
   const parcels = (await service('/mistaken')).queue('parcels')
   await addFailed(parcels, 'waits', 'no such address')
@@ -201,6 +288,15 @@ test('a mistake is refused with the right words', async () => {
     [['retry', 'parcels', 'waits'], 1, 'there is no failed or delayed job waits'],
     [['remove', 'parcels', 'gone'], 1, 'there is no job gone'],
     [['get', 'parcels', 'gone'], 1, 'there is no job gone'],
+    [['watch', 'parcels', 'gone'], 1, 'there is no job gone'],
+    [['calls', 'parcels', 'gone'], 1, 'there is no job gone'],
+    [['cancel', 'parcels', failedId], 1, 'there is no unfinished job'],
+    [['signal', 'parcels', 'gone', 'paid'], 1, 'there is no job gone'],
+    [['signal', 'parcels', 'waits', 'paid', 'ada'], 2, 'the value is no JSON'],
+    [['signal', 'parcels', 'waits'], 2, 'write queues signal QUEUE ID NAME [VALUE]'],
+    [['limits', 'parcels', '--rate', '50'], 2, 'write 50/1000'],
+    [['limits', 'parcels', '--reset'], 2, '--group NAME --reset'],
+    [['delete', 'parcels', '--group', 'acme'], 2, '--group goes only with'],
     [['retry', 'parcels'], 2, 'write queues retry QUEUE ID'],
     [['pause', 'parcel'], 2, 'there is no queue parcel'],
     [['puase', 'parcels'], 2, 'write queues /PATH, or'],
