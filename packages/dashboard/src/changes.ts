@@ -5,7 +5,7 @@ import { JobControl, PlanControl } from '@conclave/recipes'
 import { readJob } from './job-page.ts'
 import { znodeHref } from './links.ts'
 import type { Field, Outcome } from './outcome.ts'
-import type { QueuePages } from './queue-pages.ts'
+import type { QueueChanges } from './queue-changes.ts'
 import type { TreeReader } from './tree-reader.ts'
 import { bytesOf } from './znode-value.ts'
 
@@ -19,7 +19,7 @@ const messages = {
 /** Performs the change. Rejects if it is refused. */
 export async function change(
   tree: TreeReader,
-  queues: QueuePages,
+  queues: QueueChanges,
   form: URLSearchParams,
 ): Promise<Outcome> {
   const field: Field = (name) => {
@@ -30,19 +30,7 @@ export async function change(
       `the form has no field ${name}: load the page again`,
     )
   }
-  const action = field('action')
-  switch (action) {
-    case 'pauseQueue':
-    case 'resumeQueue':
-      return queues.setPaused(field('znode'), action === 'pauseQueue')
-    case 'retryJob':
-    case 'removeJob':
-      return queues.changeJob(action === 'retryJob' ? 'retry' : 'remove', field)
-    case 'retryAll':
-      return queues.retryAll(field('znode'), form.get('error') ?? undefined)
-    default:
-      return changeZnode(tree, form, field)
-  }
+  return queues.perform(form, field) ?? changeZnode(tree, form, field)
 }
 
 /** Changes a znode, or controls the scheduled job at one. */

@@ -413,7 +413,7 @@ class Pages {
       const form = small === undefined ? await pageRequest.form() : new URLSearchParams(small)
       if (currentOutageOf(await this.#status()) !== undefined)
         return plain(503, `Nothing can be changed ${untilStorageIsBack}.`)
-      const outcome = await change(this.#tree, this.#queues, form)
+      const outcome = await change(this.#tree, this.#queues.changes, form)
       return { status: 200, type: 'application/json', body: JSON.stringify(outcome) }
     } catch (error) {
       return plain(409, changeProblem(error))

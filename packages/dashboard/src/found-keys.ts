@@ -1,9 +1,9 @@
 /** The part of the dashboard's search that the overview cannot answer: the ids of jobs, and the keys of stored schedules and of maps. */
 import type { Session } from '@conclave/core'
 import { findScheduleKeys, readMapEntry, type Overview } from '@conclave/recipes'
-import { jobsMeantBy } from './job-lists.ts'
-import { jobListHref, znodeHref } from './links.ts'
+import { workflowLink, znodeHref } from './links.ts'
 import { html, named, type Markup } from './markup.ts'
+import { jobsMeantBy } from './queue-readings.ts'
 import { scheduleLink } from './schedules-page.ts'
 import { keysMeantBy, searchedIn } from './search-text.ts'
 
@@ -38,7 +38,7 @@ export async function findKeys(
   const ofQueues = queues.map(async ({ path, name, group }) =>
     (await jobsMeantBy(session, path, text, nowMs)).map(
       ({ id, state }) =>
-        html`<a href="${jobListHref(path, { id })}">${named(id)}</a>
+        html`${workflowLink(path, id)}
           <small>${group} · ${state} job of queue ${named(name)}</small>`,
     ),
   )

@@ -101,7 +101,7 @@ export function wholePage(main: Markup): string {
         <dialog aria-labelledby="question">
           <p id="question"></p>
           <form method="dialog" class="buttons">
-            <button class="quiet" autofocus>Cancel</button> <button id="yes" value="yes"></button>
+            <button class="quiet" autofocus>Not now</button> <button id="yes" value="yes"></button>
           </form>
         </dialog>
         ${trusted(`<script>${pageScript}</script>`)}

@@ -75,8 +75,10 @@ export function buttons(
   job: { readonly znode: string; readonly key?: string },
   isPaused: boolean,
 ): Markup {
+  const question =
+    'Run this job now?\n\nIt starts as soon as no other run is in progress, even if it is paused.'
   return html`<div class="buttons">
-    ${actionButton('Run now', 'runNow', job)}
+    ${actionButton('Run now', 'runNow', job, { question })}
     ${isPaused ? actionButton('Resume', 'resume', job) : actionButton('Pause', 'pause', job)}
   </div>`
 }

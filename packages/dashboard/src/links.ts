@@ -30,9 +30,38 @@ export function queueHref(path: string, more: Readonly<Record<string, string>> =
   return `?${new URLSearchParams({ queue: path, ...more }).toString()}`
 }
 
-/** Returns the address of a list of jobs on a queue's page. */
-export function jobListHref(path: string, more: Readonly<Record<string, string>>): string {
-  return `${queueHref(path, more)}#queue-jobs`
+/** Returns a link to a queue's page. */
+export function queueLink(path: string): Markup {
+  return html`<a href="${queueHref(path)}">${named(shownName(path))}</a>`
+}
+
+/** The jobs of the queue at `path`, or of one of its groups. */
+export interface JobScope {
+  readonly path: string
+  readonly group?: string
+}
+
+/** Returns the address of the page of a queue or a group. */
+export function scopeHref(
+  { path, group }: JobScope,
+  more: Readonly<Record<string, string>> = {},
+): string {
+  return queueHref(path, { ...(group !== undefined && { group }), ...more })
+}
+
+/** Returns the address of a list of jobs on such a page. */
+export function jobListHref(scope: JobScope, more: Readonly<Record<string, string>>): string {
+  return `${scopeHref(scope, more)}#queue-jobs`
+}
+
+/** Returns the address of the page of a queue's job. */
+export function workflowHref(path: string, id: string): string {
+  return queueHref(path, { job: id })
+}
+
+/** Returns a link to that page. */
+export function workflowLink(path: string, id: string): Markup {
+  return html`<a href="${workflowHref(path, id)}">${named(id)}</a>`
 }
 
 /** Returns a link to a lock's page. */

@@ -76,6 +76,8 @@ for (const type of ['pointerover', 'pointermove', 'pointerleave']) document.docu
 let held = null
 let anchors = []
 let heldMs
+// The row of a steady list that outlasts the user's change, and so has to show it.
+let changedRow = null
 
 // Patches the old element to match the new one.
 const update = (old, next) => {
@@ -141,6 +143,12 @@ const clearErrors = () => {
   for (const output of main.querySelectorAll('output')) output.textContent = ''
 }
 
+// A steady list keeps the row. The refresh that ends that also enables the buttons again.
+const strike = (row) => {
+  row.classList.add('gone')
+  for (const one of row.querySelectorAll('button')) one.disabled = true
+}
+
 const refresh = (next) => {
   const twinOf = (kept) => [...next.querySelectorAll('[data-own]')].find((one) => one.dataset.own === kept.dataset.own)
   const list = pointed?.isConnected ? pointed : main.querySelector('.steady:has(:focus-visible)')
@@ -151,7 +159,8 @@ const refresh = (next) => {
   anchors = kept.map((one) => [one, twinOf(one) ?? null])
   const top = held?.getBoundingClientRect().top
   keepingFolds(() => update(main, next))
-  if (held === null) return
+  if (held === null) return void (changedRow = null)
+  if (held.contains(changedRow)) twinOf(changedRow) ? update(changedRow, twinOf(changedRow)) : strike(changedRow)
   held.dataset.held = 'This list stands still while you are in it' + (Date.now() - heldMs < oldMs ? '' : ', and is ' + ageOf(heldMs) + ' old')
   // What is above the list may have grown or shrunk. The next refresh removes this style.
   main.style.transform = 'translateY(' + (top - held.getBoundingClientRect().top) + 'px)'
@@ -191,6 +200,13 @@ const repeat = () =>
     if (!document.hidden) await poll()
     repeat()
   }, pollMs)
+
+// Repeats what the user has typed into the fields that matter.
+const questionOf = (form) => {
+  const filled = [...form.querySelectorAll('[data-confirmed]')].filter(({ value }) => value !== '')
+  const lines = filled.map(({ labels, value }) => labels[0].firstChild.textContent.trim() + ': ' + value.slice(0, 300))
+  return [form.dataset.question, lines.join('\n')].join('\n\n').trim()
+}
 
 const isConfirmed = (question, button) =>
   new Promise((resolve) => {
@@ -238,7 +254,7 @@ document.addEventListener('submit', async (event) => {
   event.preventDefault()
   const [output, button, row] = [form.querySelector('output'), form.querySelector('button'), form.closest('tr')]
   const fields = new URLSearchParams(new FormData(form))
-  if (form.dataset.question && !(await isConfirmed(form.dataset.question, button))) return
+  if (form.dataset.question && !(await isConfirmed(questionOf(form), button))) return
   touch(event)
   button.disabled = true
   if (output) output.textContent = 'Working…'
@@ -248,9 +264,9 @@ document.addEventListener('submit', async (event) => {
     // Without the fragment, so that the browser loads even the same page again.
     if (outcome.next) return location.replace(new URL(outcome.next, location.href))
     say(outcome)
-    // A steady list keeps the row. The refresh that ends that also enables the buttons again.
-    if (form.isConnected) row?.classList.add('gone')
-    if (form.isConnected) for (const one of row?.querySelectorAll('button') ?? []) one.disabled = true
+    if (row?.dataset.own) changedRow = row
+    else if (row && form.isConnected) strike(row)
+    form.reset()
     touched.delete(form)
     await poll()
   } catch (error) {

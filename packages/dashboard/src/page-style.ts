@@ -49,6 +49,7 @@ small.bad, small.warning, dt.bad { color: var(--tone); }
 #said a, #failed { pointer-events: auto; cursor: pointer; }
 .deaf, .deaf #said a { pointer-events: none; }
 dialog { width: 28rem; padding: 1.25rem; border: 1px solid var(--line); border-radius: 10px; background: var(--card); color: inherit; box-shadow: 0 8px 32px #0004; }
+#question { white-space: pre-line; }
 dialog::backdrop { background: #0006; }
 dialog .buttons { justify-content: flex-end; margin-top: 1.1rem; }
 .peers { display: grid; grid-template-columns: repeat(auto-fit, minmax(15rem, 1fr)); gap: .75rem; margin-top: 0; }
@@ -154,6 +155,35 @@ td.actions button { padding: .2rem .6rem; font-size: .85rem; }
 .error:not([open]) span { display: -webkit-box; overflow: hidden; -webkit-box-orient: vertical; -webkit-line-clamp: 3; }
 .error[open] span { white-space: pre-wrap; }
 .error pre { margin-top: .4rem; padding: .5rem .7rem; background: var(--back); color: var(--text); font-size: 12px; }
+.above { margin-bottom: .15rem; color: var(--dim); font-size: .875rem; }
+.heading .buttons { gap: .5rem; margin: 0; }
+.card > .heading:last-child { margin-bottom: 0; }
+.card > .heading + details { margin-top: 0; }
+.card li + li { margin-top: .4rem; }
+.card li strong { margin-right: .5rem; }
+.facts + .card { margin-top: .9rem; }
+#limits { margin-top: 1rem; }
+#limits h2 { min-width: 16rem; }
+#limits .count { display: inline-block; font-size: .9rem; }
+#waits li .dim { display: inline-block; }
+#calls .badge:not(.good, .bad, .warning) { background: var(--soft-busy); color: var(--busy); }
+.fields { display: grid; grid-template-columns: 1fr 1fr; gap: .75rem; }
+label input { min-width: 0; }
+a.button { display: inline-block; padding: .2rem .6rem; border: 1px solid var(--line); border-radius: 6px; font-size: .85rem; font-weight: 600; }
+a.button:hover { border-color: currentColor; text-decoration: none; }
+.steady .groups th.figure { width: 5.25rem; }
+.steady .groups th.wide { width: 10rem; }
+.steady table.groups th.actions:nth-child(n) { width: 23rem; }
+.groups td.actions { white-space: normal; }
+.workflow table th:nth-child(1) { width: 26%; }
+.workflow table th:nth-child(2) { width: 14%; }
+.workflow table th:nth-child(3):not(:last-child) { width: 24%; }
+.workflow table th:last-child:nth-child(n) { width: auto; }
+@media (max-width: 1040px) {
+  .steady table.groups th.actions:nth-child(n) { width: 11rem; }
+  .steady .groups th.wide { width: 7rem; }
+  .groups td.actions > * { margin-bottom: .25rem; }
+}
 @media (max-width: 860px) {
   .activity { grid-template-columns: 1fr; }
   .steady table th.actions:nth-child(n) { width: 8rem; }
@@ -180,6 +210,12 @@ td.actions button { padding: .2rem .6rem; font-size: .85rem; }
   td .error { flex-basis: 100%; min-width: 0; }
   td.actions { justify-content: space-between; }
   td.actions button { padding: .4rem .8rem; }
+  .groups td.actions { justify-content: flex-start; margin-top: .3rem; }
+  a.button { padding: .4rem .8rem; }
+  .workflow tr { display: grid; grid-template-columns: 1fr auto; }
+  .workflow td:nth-child(2) { display: block; text-align: right; }
+  .workflow td:nth-child(n + 3) { grid-column: 1 / -1; }
+  .workflow td:not(:first-child) small { padding-left: 0; }
   .activity dl { gap: .5rem; }
   .activity dd { font-size: 1.2rem; }
   .tabs { gap: .3rem; font-size: .8rem; }

@@ -11,27 +11,37 @@ function rateText(perSecond: number): string {
   return number(perSecond >= 100 ? Math.round(perSecond) : Number(perSecond.toPrecision(2)))
 }
 
-/** Returns how long the jobs that wait now will take at the current rate; `undefined` if none waits, or none moves. */
-function leftMsOf({ waiting, workers, isPaused, throughput }: SurveyedQueue): number | undefined {
-  const { perSecond = 0 } = throughput.rate ?? {}
-  if (waiting === 0 || workers === 0 || isPaused || perSecond === 0) return undefined
-  return Math.max(1_000, (1_000 * waiting) / perSecond)
+/** Returns when the backlog will be gone, if jobs go on to arrive and leave as they do now. Otherwise it says why there is no such time. */
+function outlookOf(queue: SurveyedQueue): { readonly leftMs?: number; readonly words: string } {
+  const { waiting, backlog, workers, isPaused, throughput } = queue
+  const { rate, shrinkage } = throughput
+  if (waiting === 0) return { words: 'no job waits' }
+  if (isPaused) return { words: 'paused' }
+  if (workers === 0) return { words: 'no worker' }
+  if (backlog === 0) return { words: 'only paused groups wait' }
+  if (!rate?.perSecond) return { words: 'no job is done yet' }
+  if (shrinkage === undefined) return { words: 'measuring' }
+  if (shrinkage === 0) return { words: 'the backlog does not shrink' }
+  if (shrinkage < 0) return { words: `the backlog grows by ${rateText(-shrinkage)} a second` }
+  const leftMs = Math.max(1_000, (1_000 * backlog) / shrinkage)
+  return { leftMs, words: `for ${counted(backlog, 'waiting job')}, and those that arrive` }
 }
 
-/** Returns `120 a second, 25 s left` for a queue that is working off a backlog. */
+/** Returns `120 a second, 25 s left` for a queue that is working on a backlog. */
 export function paceOf(queue: SurveyedQueue): Content {
-  const [leftMs, rate] = [leftMsOf(queue), queue.throughput.rate]
-  if (leftMs === undefined || rate === undefined) return undefined
-  return html` <small>${rateText(rate.perSecond)} a second, ${duration(leftMs)} left</small>`
+  const { backlog, workers, isPaused, throughput } = queue
+  const { perSecond = 0 } = throughput.rate ?? {}
+  if (backlog === 0 || workers === 0 || isPaused || perSecond === 0) return undefined
+  const { leftMs, words } = outlookOf(queue)
+  const outlook = leftMs === undefined ? words : `${duration(leftMs)} left`
+  return html` <small>${rateText(perSecond)} a second, ${outlook}</small>`
 }
 
 /** Returns the card of a queue's page. */
 export function activityCard(queue: SurveyedQueue, nowMs: number): Markup {
-  const { waiting, workers, isPaused, throughput } = queue
+  const { throughput } = queue
   const { rate, sinceMs = nowMs } = throughput
-  const leftMs = leftMsOf(queue)
-  const obstacle = isPaused ? 'paused' : workers === 0 ? 'no worker' : 'no job is done yet'
-  const backlog = leftMs === undefined ? obstacle : `for ${counted(waiting, 'waiting job')}`
+  const { leftMs, words } = outlookOf(queue)
   const minutes = throughput.minutes(nowMs)
   const doneCount = minutes.reduce((sum: number, count = 0) => sum + count, 0)
   const period = minutes.includes(undefined) ? ['since ', moment(sinceMs)] : 'in the last hour'
@@ -48,7 +58,7 @@ export function activityCard(queue: SurveyedQueue, nowMs: number): Markup {
         <dt>Time left</dt>
         <dd>
           ${leftMs === undefined ? '–' : duration(leftMs)}
-          <small>${waiting === 0 ? 'no job waits' : backlog}</small>
+          <small>${words}</small>
         </dd>
       </div>
       <div id="done">

@@ -1,5 +1,5 @@
 /**
- * What the dashboard knows of each queue: its counts and errors from the last *survey*, which is one scan of its jobs, and its
+ * What the dashboard knows of each queue: its counts, errors and groups from the last *survey*, which is one scan of its jobs, and its
  * throughput. The overview and the queue's page share a survey.
  */
 import type { Session } from '@conclave/core'
@@ -7,6 +7,7 @@ import {
   countDoneJobs,
   surveyQueue,
   troubledQueuesFirst,
+  type GroupSummary,
   type JobErrorGroup,
   type QueueState,
 } from '@conclave/recipes'
@@ -18,6 +19,9 @@ const call = { timeoutMs: 30_000 }
 
 export interface SurveyedQueue extends QueueState {
   readonly errors: readonly JobErrorGroup[]
+  readonly groups: readonly GroupSummary[]
+  /** The waiting jobs, without those of paused groups. */
+  readonly backlog: number
   /** When the survey began, in ms since 1970. */
   readonly readMs: number
   readonly throughput: Throughput
@@ -91,7 +95,11 @@ export class QueueSurveys {
       return 'none'
     }
     await this.sample(path)
-    entry.last = { ...found.queue, errors: found.errors, readMs, throughput: entry.throughput }
+    const [{ queue, errors, groups }, { throughput }] = [found, entry]
+    const paused = groups.filter(({ isPaused }) => isPaused)
+    const backlog = paused.reduce((rest, { waiting }) => rest - waiting, queue.waiting)
+    throughput.noteBacklog(readMs, backlog)
+    entry.last = { ...queue, errors, groups, backlog, readMs, throughput }
     return entry.last
   }
 }

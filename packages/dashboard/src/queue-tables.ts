@@ -1,10 +1,10 @@
 /** Renders the two tables of a queue's page: its errors, and its jobs. */
 import type { JobErrorGroup, ListedJob } from '@conclave/recipes'
-import { actionButton } from './action-button.ts'
 import { foldedError } from './folded-error.ts'
-import { jobListHref } from './links.ts'
+import { jobListHref, scopeHref, workflowLink, type JobScope } from './links.ts'
 import { cell, html, moment, named, type Content, type Markup } from './markup.ts'
-import { counted, errorText, number } from './words.ts'
+import { removeButton, retryAllButton, retryButton } from './queue-buttons.ts'
+import { counted, number } from './words.ts'
 
 const stepWords = {
   step: 'at step',
@@ -12,23 +12,35 @@ const stepWords = {
   waitFor: 'waits for signal',
   run: 'waits for the children of',
 }
-const tones = { failed: 'bad', waiting: '', running: 'busy', delayed: 'warning', done: 'good' }
+const tones = {
+  failed: 'bad',
+  waiting: '',
+  running: 'busy',
+  delayed: 'warning',
+  done: 'good',
+  retrying: 'warning',
+  timedOut: 'warning',
+  cancelled: 'warning',
+  stopped: '',
+}
 
 export function errorTable(
   groups: readonly JobErrorGroup[],
-  path: string,
+  scope: JobScope,
   isWritable: boolean,
 ): Markup {
-  const rows = groups.map(({ id, error, failed, retrying }) => {
+  const rows = groups.map((alike) => {
+    const { id, error, failed, retrying } = alike
     const link = (count: number, more: Readonly<Record<string, string>>): Content =>
-      count > 0 && html`<a href="${jobListHref(path, { ...more, error: id })}">${number(count)}</a>`
-    const question = `Retry ${counted(failed, 'failed job')} with an error like this? ${errorText(error, 200)}`
-    const fields = { znode: path, error: id }
-    const button = actionButton('Retry these', 'retryAll', fields, { look: 'quiet', question })
+      count > 0 &&
+      html`<a href="${jobListHref(scope, { ...more, error: id })}">${number(count)}</a>`
+    const example =
+      failed + retrying > 1 &&
+      html`<small>An example. The numbers and ids in the others may differ.</small>`
     return html`<tr>
-      <td>${foldedError(error, id)}</td>
+      <td>${foldedError(error, id)} ${example}</td>
       ${cell('Failed', link(failed, { state: 'failed' }))} ${cell('Retrying', link(retrying, {}))}
-      ${isWritable && html`<td class="actions">${failed > 0 && button}</td>`}
+      ${isWritable && html`<td class="actions">${retryAllButton('Retry these', scope, failed, alike)}</td>`}
     </tr>`
   })
   return html`<table class="errors">
@@ -49,25 +61,26 @@ export function errorTable(
 /** With `showsState`, each job has a badge. */
 export function jobTable(
   jobs: readonly ListedJob[],
-  path: string,
+  scope: JobScope,
   { isWritable, showsState }: { readonly isWritable: boolean; readonly showsState: boolean },
 ): Markup {
+  const { path } = scope
   const hasErrors = jobs.some(({ error }) => error !== undefined)
   const rows = jobs.map((job) => {
     const { id, state, key, group, step, attempts, error, onFailed } = job
     return html`<tr>
       <td>
-        <strong>${named(id)}</strong>
-        ${showsState && html`<span class="badge ${tones[state]}">${state}</span>`}
+        <strong>${workflowLink(path, id)}</strong>
+        ${showsState && stateBadge(state)}
         ${key !== undefined && html`<small>key ${named(key)}</small>`}
-        ${group !== undefined && html`<small>group ${named(group)}</small>`}
+        ${group !== undefined && group !== scope.group && html`<small>group <a href="${scopeHref({ path, group })}">${named(group)}</a></small>`}
         ${step && html`<small>${stepWords[step.type]} ${named(step.name)}</small>`}
         ${attempts > 0 && html`<small>${counted(attempts, 'attempt')}</small>`}
         ${onFailed && html`<small>onFailed ${onFailed}</small>`}
       </td>
       <td>${times(job)}</td>
       ${hasErrors && html`<td>${error && foldedError(error, `of ${id}`)}</td>`}
-      ${isWritable && html`<td class="actions">${jobButtons(job, path)}</td>`}
+      ${isWritable && html`<td class="actions">${retryButton(path, job, [])} ${removeButton(path, job)}</td>`}
     </tr>`
   })
   return html`<table class="jobs ${hasErrors && 'with-errors'}">
@@ -85,23 +98,31 @@ export function jobTable(
 }
 
 function times({ state, step, addedAt, dueAt, startedAt, endedAt }: ListedJob): Markup {
-  const line = (words: string, time: Date | undefined): Content =>
-    time &&
-    html`<dt>${words}</dt>
-      <dd>${moment(time.getTime(), 'seconds')}</dd>`
-  return html`<dl class="times">
-    ${line('added', addedAt)}
-    ${state === 'delayed' && step?.type !== 'run' && line(step?.type === 'waitFor' ? 'times out' : 'due', dueAt)}
-    ${line('started', startedAt)} ${line('ended', endedAt)}
-  </dl>`
+  const isDue = state === 'delayed' && step?.type !== 'run'
+  return timeList([
+    ['added', addedAt],
+    [step?.type === 'waitFor' ? 'times out' : 'due', isDue ? dueAt : undefined],
+    ['started', startedAt],
+    ['ended', endedAt],
+  ])
 }
 
-function jobButtons({ id, state, step, addedAt }: ListedJob, znode: string): Markup {
-  // As JSON, because a browser changes the line breaks and NULs of a field.
-  const fields = { znode, id: JSON.stringify(id), state, added: String(addedAt.getTime()) }
-  const delayed = step?.type === 'waitFor' || step?.type === 'run' ? undefined : 'Run now'
-  const retry = { failed: 'Retry', delayed }[state as string]
-  const question = `Remove the ${state} job ${named(id)}? It is deleted for good, with its data.`
-  return html`${retry !== undefined && actionButton(retry, 'retryJob', fields, { look: 'quiet' })}
-  ${actionButton('Remove', 'removeJob', fields, { look: 'quiet danger', question })}`
+/** Leaves out the times that are missing. */
+export function timeList(
+  all: readonly (readonly [words: string, time: Date | undefined])[],
+): Markup {
+  const lines = all.map(
+    ([words, time]) =>
+      time &&
+      html`<dt>${words}</dt>
+        <dd>${moment(time.getTime(), 'seconds')}</dd>`,
+  )
+  return html`<dl class="times">${lines}</dl>`
+}
+
+/** Returns the badge for the state of a job or of a call. */
+export function stateBadge(state: keyof typeof tones): Markup {
+  return html`<span class="badge ${tones[state]}"
+    >${state === 'timedOut' ? 'timed out' : state}</span
+  >`
 }

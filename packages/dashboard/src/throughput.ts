@@ -1,4 +1,4 @@
-/** How fast the jobs of one queue get done, from samples of its counter. It is pure, and keeps an hour. */
+/** How fast the jobs of one queue get done, from samples of its counter and of its backlog. It is pure, and keeps an hour. */
 
 const minuteMs = 60_000
 export const chartMinutes = 60
@@ -25,6 +25,8 @@ export class Throughput {
   /** The oldest first. */
   #samples: Sample[] = []
   #doneCount = 0
+  /** Only a survey counts the backlog, so there are such samples only while a page is open. */
+  #backlogs: { readonly ms: number; readonly count: number }[] = []
 
   /** `undefined` until the samples span a second. */
   get rate(): Rate | undefined {
@@ -38,6 +40,21 @@ export class Throughput {
       starts.find(({ total }) => last.total - total >= minJobCount) ?? starts.at(-1) ?? first
     const overMs = last.ms - start.ms
     return { perSecond: (1_000 * (last.total - start.total)) / overMs, overMs }
+  }
+
+  /**
+   * By how many jobs a second the backlog shrinks, in about the time of `rate`. It is negative if jobs arrive faster than they
+   * leave, and `undefined` while that cannot be told. It is at most `rate`, so that a `clear` promises nothing.
+   */
+  get shrinkage(): number | undefined {
+    const [{ rate }, first, last] = [this, this.#backlogs[0], this.#backlogs.at(-1)]
+    if (rate === undefined || first === undefined || last === undefined) return undefined
+    const start = this.#backlogs.findLast(({ ms }) => ms <= last.ms - rate.overMs) ?? first
+    const overMs = last.ms - start.ms
+    // Among slow jobs, a short time without a change says nothing.
+    const isTooEarly = start.count === last.count && rate.perSecond * overMs < 1_000 * minJobCount
+    if (overMs < minRateMs || (isTooEarly && overMs < rate.overMs)) return undefined
+    return Math.min(rate.perSecond, (1_000 * (start.count - last.count)) / overMs)
   }
 
   /** The time of the oldest sample. */
@@ -58,6 +75,15 @@ export class Throughput {
     })
     this.#samples = [...kept, { ms: nowMs, total }]
     this.#doneCount = doneCount
+  }
+
+  /** Notes the number of jobs that wait. */
+  noteBacklog(nowMs: number, count: number): void {
+    const fromMs = nowMs - Math.max(...rateWindowsMs) - sampleEveryMs
+    const kept = this.#backlogs.filter(({ ms }) => ms >= fromMs && ms < nowMs)
+    // Many viewers must not make many samples.
+    if (nowMs - (kept.at(-2)?.ms ?? -Infinity) < minRateMs) kept.pop()
+    this.#backlogs = [...kept, { ms: nowMs, count }]
   }
 
   /** Returns the jobs of each minute of the last hour, the oldest first. Those before the first sample are `undefined`. */

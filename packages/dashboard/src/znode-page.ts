@@ -98,8 +98,9 @@ function valuePart({ data, stat }: ReadResult, { path, format, isWritable }: Zno
   const other = shownAs === 'hex' ? 'text' : 'hex'
   const switchLink = html`<a href="${znodeHref(path, { as: other })}">Show as ${other}</a>`
   if (isWritable && canType) {
+    const question = `Replace the value of ${named(path)}?\n\nThe old value is not kept.`
     // HTML parsers drop a textarea's first line break, so the template adds one to protect the value's own.
-    return html`<form class="change" data-own="${path} ${shownAs}">
+    return html`<form class="change" data-own="${path} ${shownAs}" data-question="${question}">
       ${hidden({ action: 'set', znode: path, version: stat.version, format: shownAs })}
       <textarea name="value" rows="${rowsFor(value)}" spellcheck="false" aria-label="Value">
 ${exact(value)}</textarea>

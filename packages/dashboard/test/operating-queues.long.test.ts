@@ -125,7 +125,7 @@ test("the dashboard's page of a queue shows the groups of its jobs, as text", as
   const address = `http://localhost/?znode=${encodeURIComponent(path)}`
   const page = await (await pages.fetch(new Request(address))).text()
 
-  expect(page).toContain('groups that wait: 2, the largest with 2')
+  expect(page).toMatch(/2 groups wait.*id="groups".*&lt;b&gt;.*acme/s)
   expect(page).toMatch(/<small>group .*acme/)
   expect(page).not.toContain('<b>')
 })
@@ -149,11 +149,30 @@ test('the dashboard and the metrics show where jobs with steps are, and no resul
   const page = await (await pages.fetch(new Request(address))).text()
 
   expect(page).toMatch(/waits for signal.*sleeps in cool/s)
-  expect(page.match(/>\s*Run now/g)).toHaveLength(2)
+  expect(page.match(/ends every sleep that it is in \(cool\)/g)).toHaveLength(2)
   expect(page).not.toMatch(/<b>|the-reset-token/)
   expect(await registry.metrics()).toMatch(
     /jobs_sleeping\{.*\} 2$[^]*jobs_awaiting_signal\{.*\} 1$/m,
   )
+})
+
+test("a read-only dashboard has no form on the pages of a group and a job, and tells a group's pause from the queue's", async () => {
+  await using group = await ensemble({ peers: 1 })
+  await using app = await shop(group)
+  const mails = app.queue('mails/out')
+  await mails.add('the-reset-token', { id: 'ada', group: 'acme' })
+  await mails.pause()
+  const pages = dashboard(group.peer(1), { authorize: () => true })
+  const read = async (query: Record<string, string>): Promise<string> => {
+    const search = new URLSearchParams({ queue: path, part: 'main', ...query }).toString()
+    return (await pages.fetch(new Request(`http://localhost/?${search}`))).text()
+  }
+
+  await expect.poll(() => read({ group: 'acme' })).toMatch(/its queue is paused.*>ada</s)
+  await expect.poll(() => read({ job: 'ada' })).toContain('has saved no step')
+  await expect.poll(() => read({ job: 'bob' })).toContain('has no job with this id')
+  for (const query of [{}, { group: 'acme' }, { job: 'ada' }])
+    expect(await read(query)).not.toMatch(/class="change"|the-reset-token/)
 })
 
 test('the dashboard does not remove a job that has left the state in which it was shown', async () => {
@@ -173,6 +192,7 @@ test('the dashboard does not remove a job that has left the state in which it wa
         id: '"ada"',
         state: 'failed',
         added: '0',
+        ended: '0',
       }),
     }),
   )

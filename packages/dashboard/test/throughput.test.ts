@@ -38,3 +38,22 @@ test('neither a queue that is deleted nor a clock that is set back makes a count
   expect(throughput.minutes(25_000).at(-1)).toBe(41)
   expect(throughput.rate?.overMs).toBeGreaterThan(0)
 })
+
+test.each([
+  ['shrinks by what is done beyond what arrives', -20, 20],
+  ['grows if more arrives than is done', 30, -30],
+  ['shrinks no faster than jobs are done, although it is cleared', -900, 50],
+])('a backlog %s', (_, perSecond, shrinkage) => {
+  const throughput = sampled(2_000, 10_000, (ms) => ms / 20)
+  for (let ms = 0; ms <= 10_000; ms += 100)
+    throughput.noteBacklog(ms, 10_000 + (perSecond * ms) / 1_000)
+
+  expect(throughput.shrinkage).toBe(shrinkage)
+})
+
+test('a few seconds without a change say nothing about a backlog of slow jobs', () => {
+  const throughput = sampled(15_000, 30 * minuteMs, (ms) => ms / minuteMs)
+  for (const ms of [0, 2_000, 4_000]) throughput.noteBacklog(30 * minuteMs + ms, 100)
+
+  expect(throughput.shrinkage).toBeUndefined()
+})

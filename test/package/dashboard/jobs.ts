@@ -8,6 +8,7 @@ import { dashboard } from 'conclave/dashboard'
 import { join, type Job } from 'conclave/recipes'
 import { until } from '../../support/processes/waiting.ts'
 import { openPage } from './browser.ts'
+import { confirm } from './site.ts'
 
 const markup = '<img src=x onerror=alert(1)>'
 const name = `zz ${markup}`
@@ -46,6 +47,7 @@ export async function checkJobs(
   say('a failed job is on the first page of its list; markup in its name and errors stays text')
 
   await page.getByRole('button', { name: 'Run now' }).click()
+  await confirm(page, 'Run now', 'even if it is paused')
   await page.locator('.timeline rect.good').waitFor()
   assert.equal(count, 3)
   await page.getByRole('button', { name: 'Pause' }).click()

@@ -2,7 +2,16 @@
 import assert from 'node:assert/strict'
 import type { Locator, Page } from 'playwright-core'
 import { sleep, until } from '../../support/processes/waiting.ts'
-import { addFailed, desktop, mailsQuery, refreshed, rowOf, type Visit } from './site.ts'
+import {
+  addFailed,
+  button,
+  confirm,
+  desktop,
+  mailsQuery,
+  refreshed,
+  rowOf,
+  type Visit,
+} from './site.ts'
 
 const refusal = (): Error => new Error('the provider has refused it')
 
@@ -16,10 +25,6 @@ async function pointAt(page: Page, element: Locator): Promise<() => Promise<void
 async function clickTwice(page: Page, element: Locator): Promise<void> {
   const click = await pointAt(page, element)
   await Promise.all([click(), sleep(400).then(click)])
-}
-
-function button(within: Page | Locator, name: string): Locator {
-  return within.getByRole('button', { name, exact: true })
 }
 
 function idsOn(page: Page): Promise<string[]> {
@@ -40,7 +45,7 @@ export async function removeOne(visit: Visit): Promise<void> {
   await clickTwice(page, button(rowOf(page, 'mail-7'), 'Remove'))
   await dialog.getByText('Remove the failed job mail-7?').waitFor()
   await visit.look(page, 'confirmation')
-  await button(dialog, 'Cancel').click()
+  await button(dialog, 'Not now').click()
   await clickTwice(page, button(rowOf(page, 'mail-6'), 'Remove'))
   await clickTwice(page, button(dialog, 'Remove'))
   await page.getByText('Job mail-6 is removed.').waitFor()
@@ -55,6 +60,7 @@ export async function removeOne(visit: Visit): Promise<void> {
   await button(dialog, 'Remove').click()
   await page.getByText('Job mail-4 is removed.').waitFor()
   await clickTwice(page, button(rowOf(page, 'mail-2'), 'Retry'))
+  await confirm(page, 'Retry', 'Retry the failed job mail-2?')
   await page.getByText('Job mail-2 is retried.').waitFor()
   assert.equal(await stored(), '0f 1f 3f 7f 5w 2w')
 
@@ -74,7 +80,8 @@ export async function groupErrors(visit: Visit): Promise<void> {
   )
   const page = await visit.open(`${address}?find=mail-123`)
   await page.locator('#keys').getByRole('link', { name: 'mail-123' }).click()
-  await rowOf(page, 'mail-123').getByText('the provider has refused it').waitFor()
+  await page.locator('#job').getByText('the provider has refused it').waitFor()
+  await page.getByRole('link', { name: 'mails' }).click()
   for (const [id, text] of [
     ['mail-1234', 'No job has the id “mail-1234”'],
     [' mail-7', 'user7@example.com'],
@@ -90,7 +97,7 @@ export async function groupErrors(visit: Visit): Promise<void> {
   const counts = page.locator('#errors td[data-label="Failed"]')
   assert.deepEqual(await counts.allInnerTexts(), ['200', '100'])
   await counts.getByRole('link', { name: '100' }).click()
-  await page.getByRole('heading', { name: 'Failed jobs with one error' }).waitFor()
+  await page.getByRole('heading', { name: 'Failed jobs with one kind of error' }).waitFor()
   assert.deepEqual((await idsOn(page)).slice(0, 2), ['mail-297', 'mail-294'])
   await button(page.locator('#errors tr', { hasText: 'provider' }), 'Retry these').click()
   await button(page.getByRole('dialog'), 'Retry these').click()
@@ -115,14 +122,16 @@ export async function stayOnPage(visit: Visit): Promise<void> {
   assert.equal((await idsOn(page))[0], 'mail-99')
 
   await button(rowOf(page, 'mail-97'), 'Retry').click()
+  await confirm(page, 'Retry', 'mail-97')
   await page.getByText('Job mail-97 is retried.').waitFor()
   await page.mouse.move(0, 0)
   await rowOf(page, 'mail-97').waitFor({ state: 'detached' })
   await page.getByText('Page 9').waitFor()
   assert.deepEqual((await idsOn(page)).slice(0, 3), ['mail-99', 'mail-98', 'mail-96'])
   await button(rowOf(page, 'mail-96'), 'Retry').click()
+  await confirm(page, 'Retry', 'mail-96')
   await page.getByRole('link', { name: 'Show it' }).click()
-  await rowOf(page, 'mail-96').getByText('waiting').waitFor()
+  await page.locator('#job').getByText('waiting').waitFor()
   await page.goBack()
   await page.getByRole('link', { name: '← Previous' }).click()
   await page.getByText('Page 8').waitFor()
@@ -160,6 +169,15 @@ export async function showThroughput(visit: Visit): Promise<void> {
   resolve(undefined)
   await page.goto(address + mailsQuery)
   await page.locator('#done dd', { hasText: '3,000' }).waitFor()
+}
+
+export async function showGrowth(visit: Visit): Promise<void> {
+  const { mails, address } = await visit.shop()
+  await mails.addAll(Array.from({ length: 500 }, (_, data) => ({ data })))
+  mails.work(() => Promise.all([sleep(200), mails.addAll([{ data: 1 }, { data: 2 }])]))
+  const page = await visit.open(address + mailsQuery)
+
+  await page.locator('#left dd', { hasText: /–\s+the backlog grows by [\d.]+ a second/ }).waitFor()
 }
 
 export async function readError(visit: Visit): Promise<void> {

@@ -8,8 +8,8 @@ import { dashboard } from 'conclave/dashboard'
 import { join, type Queue } from 'conclave/recipes'
 import { until } from '../../support/processes/waiting.ts'
 import { openPage } from './browser.ts'
+import { confirm, markup } from './site.ts'
 
-const markup = '<img src=x onerror=alert(1)>'
 const name = `mails ${markup}`
 /** A browser would change its line break in a field. */
 const oddId = `"'>${markup}\n7`
@@ -68,13 +68,13 @@ async function operate(page: Page, queue: Queue, sent: readonly string[]): Promi
   const press = async (button: string, job: string): Promise<void> => {
     const row = page.getByRole('row').filter({ has: page.getByText(job, { exact: true }) })
     await row.getByRole('button', { name: button }).click()
+    await confirm(page, button, 'the failed job')
   }
   await page.getByRole('button', { name: 'Pause' }).click()
   await page.getByRole('button', { name: 'Resume' }).waitFor()
   await press('Retry', `key ${markup}`)
   await page.getByRole('link', { name: '1 waiting' }).waitFor()
   await press('Remove', 'mail-2')
-  await page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click()
   await page.getByRole('link', { name: `${failedCount - 2} failed` }).waitFor()
   assert.equal(await queue.get('mail-2'), undefined)
   await page.getByText('the oldest job has waited for').waitFor()
@@ -102,7 +102,16 @@ async function checkReadOnly(
     )
     await page.getByRole('heading', { name: 'Failed jobs' }).waitFor()
     assert.equal(await page.getByRole('button').count(), 0)
-    for (const action of ['pauseQueue', 'retryJob', 'retryAll', 'removeJob']) {
+    for (const action of [
+      'pauseQueue',
+      'retryJob',
+      'retryAll',
+      'removeJob',
+      'clear',
+      'cancelJob',
+      'signalJob',
+      'setLimits',
+    ]) {
       const body = new URLSearchParams({ action, znode, id: '"mail-1"', state: 'failed' })
       const headers = { 'conclave-dashboard': 'change' }
       assert.equal((await fetch(address, { method: 'POST', headers, body })).status, 403)

@@ -9,7 +9,9 @@ import { checkOldPages } from './old-pages.ts'
 import * as operating from './operating.ts'
 import * as setups from './setups.ts'
 import { Visit } from './site.ts'
+import { operateGroups } from './tenants.ts'
 import { tour } from './tour.ts'
+import { operateWorkflow } from './workflows.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -20,6 +22,9 @@ const checks = new Map<string, readonly [(visit: Visit) => Promise<void>, string
   ['errors', [operating.groupErrors, 'errors are grouped and retried, and a job is found by id']],
   ['page', [operating.stayOnPage, 'a retry keeps the page, and a list keeps its state']],
   ['throughput', [operating.showThroughput, 'a backlog shows its rate, chart and time left']],
+  ['growth', [operating.showGrowth, 'a backlog that grows has no time left']],
+  ['groups', [operateGroups, 'a group is found, paused, limited, retried and cleared']],
+  ['workflow', [operateWorkflow, 'a workflow shows its calls, takes a signal, and is cancelled']],
   ['error', [operating.readError, 'a long error is wide and cut, and unfolds with its stack']],
   ['states', [operating.showStates, 'each state of a queue has its badge']],
   ['ages', [operating.growAges, 'without a write, ages grow and "no worker" appears']],

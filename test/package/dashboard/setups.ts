@@ -14,7 +14,7 @@ import { expressSessionStore } from 'conclave/stores'
 import { freePorts } from '../../support/processes/free-ports.ts'
 import { until } from '../../support/processes/waiting.ts'
 import { S3Bucket } from './s3-bucket.ts'
-import { addFailed, mailsQuery, refreshed, rowOf, type Visit } from './site.ts'
+import { addFailed, confirm, mailsQuery, refreshed, rowOf, type Visit } from './site.ts'
 
 const nginx = '/usr/sbin/nginx'
 const secret = 'c3'.repeat(32)
@@ -27,6 +27,7 @@ async function retryFromOverview(page: Page, mails: Queue): Promise<void> {
   await page.keyboard.press('Enter')
   await page.getByRole('heading', { name: 'Search by id' }).waitFor()
   await rowOf(page, 'mail-1').getByRole('button', { name: 'Retry' }).click()
+  await confirm(page, 'Retry', 'mail-1')
   await page.getByText('Job mail-1 is retried.').waitFor()
   await page.getByRole('link', { name: '1 waiting' }).waitFor()
   assert.equal((await mails.get('mail-1'))?.state, 'waiting')

@@ -15,6 +15,7 @@ import { openPage } from './browser.ts'
 
 export const desktop = { width: 1_280, height: 900 }
 export const phone = { width: 400, height: 840 }
+export const markup = '<img src=x onerror=alert(1)>'
 export const mailsQuery = '?queue=%2Fshop%2Fqueues%2Fmails'
 
 /** What a check gets. Its resources end with it. */
@@ -72,8 +73,9 @@ export class Visit implements AsyncDisposable {
     return page
   }
 
-  /** Checks that the page fits a phone and a desktop, and takes its pictures. */
+  /** Checks that the page fits a phone and a desktop and shows `markup` as text, and takes its pictures. */
   async look(page: Page, name: string): Promise<void> {
+    assert.equal(await page.locator('img').count(), 0, `${name} has markup from a name`)
     for (const viewport of [phone, desktop]) {
       await page.setViewportSize(viewport)
       const width = await page.evaluate('document.documentElement.scrollWidth')
@@ -105,6 +107,17 @@ export async function addFailed(
   })
   await until('the jobs have failed', async () => (await queue.counts()).failed === count)
   await worker.stop()
+}
+
+export function button(within: Page | Locator, name: string): Locator {
+  return within.getByRole('button', { name, exact: true })
+}
+
+/** Answers the page's question, which must have this text. */
+export async function confirm(page: Page, answer: string, text: string): Promise<void> {
+  const dialog = page.getByRole('dialog')
+  await dialog.getByText(text).waitFor()
+  await button(dialog, answer).click()
 }
 
 export function rowOf(page: Page, id: string): Locator {

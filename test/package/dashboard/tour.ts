@@ -11,6 +11,7 @@ import { checkJobs } from './jobs.ts'
 import { checkKilledVoter } from './killed-voter.ts'
 import { startEnsemble, startMails, startShop } from './lively-ensemble.ts'
 import { checkQueues } from './queues.ts'
+import { confirm } from './site.ts'
 import { desktop, phone } from './site.ts'
 
 const sessionCount = 1_000
@@ -73,6 +74,9 @@ async function checkChanges(browser: Browser, address: string, session: Session)
   await value.fill('second, ä€😀')
   await page.keyboard.press('Tab')
   await page.keyboard.press('Enter')
+  await page.getByRole('dialog').getByText('The old value is not kept').waitFor()
+  await page.keyboard.press('Tab')
+  await page.keyboard.press('Enter')
   const read = async (): Promise<string> =>
     new TextDecoder().decode((await session.get('/note')).data)
   await until('the browser changes a znode', async () => (await read()) === 'second, ä€😀')
@@ -80,6 +84,7 @@ async function checkChanges(browser: Browser, address: string, session: Session)
   await page.getByLabel('Value').first().fill('third')
   await session.set('/note', 'of somebody else')
   await page.getByRole('button', { name: 'Save' }).click()
+  await confirm(page, 'Save', 'Replace the value of /note?')
   await page.getByText('Somebody else has changed this znode').waitFor()
   assert.equal(await read(), 'of somebody else')
   // The browser reports the refusal itself.
