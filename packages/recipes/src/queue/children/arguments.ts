@@ -5,8 +5,9 @@ import { isRecord, refuseUnknownKeys } from '@conclave/runtime'
 import { codeOf } from '../../support/error-codes.ts'
 import { checkJob, destinationOf, jobKeys, type CheckedJob } from '../arguments.ts'
 import { refuseBullMqOptions } from '../bullmq-habits.ts'
-import { familyLimits } from '../format/family.ts'
+import { familyLimits, type ParentLink } from '../format/family.ts'
 import type { Job, RetryRules } from '../format/job-batch.ts'
+import { digestOf } from '../format/step-log.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { NewJob } from '../types.ts'
 import type { Change } from '../writing/change.ts'
@@ -34,6 +35,7 @@ export interface Children {
 export interface CheckedChildren {
   readonly target: ChildTarget
   readonly jobs: readonly CheckedJob[]
+  readonly keys: ParentLink['keys']
 }
 
 /** `key` names the call, and `own` is the queue of the parent. */
@@ -57,13 +59,15 @@ export function checkChildren(
   }
   const { state, defaultRetry } = target()
   const destination = destinationOf('its data')
+  const held = parent.parent?.keys
+  const keys = parent.key === undefined ? held : [...(held ?? []), digestOf(own.name, parent.key)]
   const check = (job: NewJob): CheckedJob => {
     if (!isRecord(job) || !('data' in job)) throw new Error('it has no field data: write { data }')
     refuseBullMqOptions(job)
     refuseUnknownKeys({ ...job }, childKeys)
-    if (state === own && job.key !== undefined && job.key === parent.key)
+    if (typeof job.key === 'string' && keys?.includes(digestOf(state.name, job.key)) === true)
       throw new Error(
-        'it has the key of its parent, and would wait for that for ever: give it another',
+        'it has the key of its parent or of an ancestor, and would wait for that for ever: give it another',
       )
     return checkJob(
       job.data,
@@ -80,5 +84,5 @@ export function checkChildren(
       throw new CoordinationError(codeOf(cause) ?? 'BAD_ARGUMENT', message, { cause })
     }
   })
-  return { target: target(), jobs: checked }
+  return { target: target(), jobs: checked, keys }
 }

@@ -11,10 +11,10 @@ import {
   type ParentLink,
 } from '../format/family.ts'
 import { parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
+import type { StepLog } from '../format/step-log.ts'
 import { cancellation, mayBeUndone, ownError } from '../life/errors.ts'
 import { isFinished, phaseOf } from '../life/phase.ts'
 import { transitions } from '../life/transitions.ts'
-import type { Amendment } from '../steps/changes.ts'
 import { cancel } from '../steps/events.ts'
 import { deferred, type Change, type ChangeContext } from '../writing/change.ts'
 import { addJobs, retryFailed, type PlacedJob } from '../writing/changes.ts'
@@ -25,17 +25,20 @@ export interface NewChildren {
   readonly family: string
   readonly from: number
   readonly jobs: readonly CheckedJob[]
-  /** How the only child has failed before its parent was retried. */
+  /** Set for a single child that has ended so before its parent was retried. */
   readonly failure: ChildFailure | undefined
 }
 
 /** Creates a family, for the entry that is appended next. */
-export function beginFamily(layout: QueueLayout, family: Family): Amendment['edit'] {
-  return (log, draft) => {
-    if (log.childBytes === undefined) draft.setRecord(layout.family(log.name), '{}', undefined)
-    draft.setRecord(layout.family(`${log.name}/${log.count}`), JSON.stringify(family), undefined)
-    return { ...log, childBytes: log.childBytes ?? 0 }
-  }
+export function addFamily(
+  draft: Draft,
+  layout: QueueLayout,
+  log: StepLog,
+  family: Family,
+): StepLog {
+  if (log.childBytes === undefined) draft.setRecord(layout.family(log.name), '{}', undefined)
+  draft.setRecord(layout.family(`${log.name}/${log.count}`), JSON.stringify(family), undefined)
+  return log
 }
 
 /**

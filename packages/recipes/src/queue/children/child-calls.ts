@@ -4,29 +4,21 @@ import type { Session } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { housekeeping } from '../../support/calls/binding.ts'
 import { ensureZnode } from '../../support/writes/retry.ts'
-import { maxValueBytes, type CheckedJob } from '../arguments.ts'
+import type { CheckedJob } from '../arguments.ts'
 import {
-  familyLimits,
-  formatOutcome,
+  maxOutcomeBytesOf,
   parseFamily,
   parseOutcome,
   type ChildFailure,
   type Family,
 } from '../format/family.ts'
 import { idOf } from '../format/job-batch.ts'
-import {
-  entryOverheadBytes,
-  errorKeyOf,
-  isCancelDue,
-  keyOf,
-  logLimits,
-  type StepLog,
-} from '../format/step-log.ts'
+import { errorKeyOf, isCancelDue, keyOf, type StepLog } from '../format/step-log.ts'
 import { cancellation } from '../life/errors.ts'
 import { valueOf } from '../steps/arguments.ts'
 import type { Call, Outcome } from '../steps/call.ts'
 import { logOf } from '../steps/changes.ts'
-import { maxPathsPerRead, readSaved, type Entry } from '../steps/log-copy.ts'
+import { readSaved, type Entry } from '../steps/log-copy.ts'
 import type { Decision, Ending } from '../steps/parked-calls.ts'
 import { outcomeIn, postponedMs, type Beginning, type Run } from '../steps/run.ts'
 import { rebuilt, type SavedError } from '../steps/saved-error.ts'
@@ -34,26 +26,26 @@ import { refusal } from '../steps/step-calls.ts'
 import { inSendSpan } from '../traces.ts'
 import { nextPartOf } from '../writing/writer.ts'
 import { checkChildren, type CheckedChildren, type Children } from './arguments.ts'
-import { addChildren, beginFamily } from './changes.ts'
+import { addChildren, addFamily } from './changes.ts'
+import { familyNameOf, isFailure, membersAfter, readOutcomes, type Member } from './outcomes.ts'
 
 /** A parent needs a time at which it is due, although the courier wakes it. */
 const lookEveryMs = 86_400_000
 /** The buckets of families that are known to exist. */
 const knownBuckets = new WeakMap<Session, Map<string, Promise<void>>>()
 
-/** A call whose family has no outcome in the log yet. */
-interface OpenFamily extends CheckedChildren {
+/** A call that has no outcome in the log yet. */
+interface OpenCall extends CheckedChildren {
   readonly call: Call
   readonly isOne: boolean
-  /** The index of its first entry, and its name. */
-  readonly index: number
-  readonly name: string
-  readonly failure: ChildFailure | undefined
   readonly inContext: <T>(fn: () => T) => T
 }
 
-/** The index of a family's first entry, and the number of its outcomes. */
-type Extent = readonly [index: number, count: number]
+interface OpenFamily extends OpenCall {
+  /** The index of its first entry, and its name. */
+  readonly index: number
+  readonly name: string
+}
 
 export class ChildCalls {
   readonly #run: Run
@@ -73,8 +65,8 @@ export class ChildCalls {
     }
   }
 
-  /** Returns how a call begins and finishes. */
-  kindOf(name: unknown, children: Children) {
+  /** Encodes the children of a call, and returns how that begins and finishes. */
+  prepare(name: unknown, children: Children) {
     const { log, calls, host, owner } = this.#run
     const key = typeof name === 'string' ? keyOf('run', name) : ''
     // The caller may change the data as soon as the call returns.
@@ -88,40 +80,41 @@ export class ChildCalls {
   }
 
   async #begin(call: Call, checked: CheckedChildren, isOne: boolean): Promise<void> {
-    const [run, { log, host, owner }] = [this.#run, this.#run]
+    const open = { ...checked, call, isOne, inContext: AsyncLocalStorage.snapshot() }
+    const begun = this.#run.log.copy.get(call.key)
+    if (begun === undefined) await this.#beginFamily(open, { count: checked.jobs.length })
+    else this.#follow(open, begun)
+  }
+
+  /** `bytes` are those of the earlier family. */
+  async #beginFamily(
+    open: OpenCall,
+    fields: Pick<Family, 'count' | 'earlier'>,
+    bytes = 0,
+  ): Promise<void> {
+    const { host, owner } = this.#run
     const { layout } = host.owner.state
-    const [begun, forgotten] = [log.copy.get(call.key), log.lastOutcomeOf(call.key)]
-    const failure = isOne && forgotten ? (valueOf(forgotten.value) as SavedError) : undefined
-    const inContext = AsyncLocalStorage.snapshot()
-    const follow = ({ index }: Entry): void => {
-      const family = {
-        ...checked,
-        call,
-        isOne,
-        index,
-        name: this.#nameOf(index),
-        failure,
-        inContext,
-      }
-      this.#unread.add(family)
-      this.#park(family, lookEveryMs)
+    const family: Family = {
+      parentQueue: layout.znodeName,
+      queue: open.target.state.layout.znodeName,
+      parentId: idOf(owner.claim),
+      added: 0,
+      batches: [],
+      ...fields,
     }
-    // The only child of a `run` gets a new family when its error is forgotten.
-    if (begun !== undefined && (failure === undefined || begun.index > (forgotten as Entry).index))
-      return follow(begun)
-    const make = (): Beginning => {
-      const family: Family = {
-        parentQueue: layout.znodeName,
-        queue: checked.target.state.layout.znodeName,
-        parentId: idOf(owner.claim),
-        count: checked.jobs.length,
-        added: 0,
-        batches: [],
-      }
-      return { value: undefined, edit: beginFamily(layout, family), format: 'now' }
-    }
+    const make = (): Beginning => ({
+      value: undefined,
+      edit: (log, draft) => withChildBytes(addFamily(draft, layout, log, family), bytes),
+      format: 'now',
+    })
     await this.#ensureBucket()
-    await run.begin(call, make, follow)
+    await this.#run.begin(open.call, make, (begun) => this.#follow(open, begun))
+  }
+
+  #follow(open: OpenCall, { index }: Entry): void {
+    const family = { ...open, index, name: familyNameOf(this.#run, index) }
+    this.#unread.add(family)
+    this.#park(family, lookEveryMs)
   }
 
   #park(family: OpenFamily, waitMs: number): void {
@@ -136,7 +129,7 @@ export class ChildCalls {
   }
 
   async #readFamilies(): Promise<void> {
-    const { host, owner, log, calls } = this.#run
+    const { host, owner, log } = this.#run
     const { state } = host.owner
     const families = [...this.#unread]
     this.#unread.clear()
@@ -144,40 +137,43 @@ export class ChildCalls {
     const found = await readSaved(state, owner.claim.workerSession.session, paths)
     const follow = async (family: OpenFamily, at: number): Promise<void> => {
       const { data, stat } = found[at] as (typeof found)[number]
-      const { added, count } = parseFamily(data)
-      const isAdding = added < count && !isCancelDue(log.summary)
-      if (isAdding && family.jobs.length !== count) {
-        const why = `has ${family.jobs.length} jobs, but had ${count} when it began: build the list from the results of steps`
-        throw calls.refuse(refusal(family.call.step, why))
-      }
-      if (isAdding && (await this.#add(family, added))) return
-      if (stat.numChildren >= added) await this.#onEnded(family, added, count)
+      const stored = parseFamily(data)
+      const isAdding = stored.added < stored.count && !isCancelDue(log.summary)
+      if (isAdding && (await this.#add(family, stored))) return
+      if (stat.numChildren >= stored.added) await this.#onEnded(family)
     }
     // One after the other, the adds would each take a commit.
     const settled = await Promise.allSettled(families.map(follow))
     for (const one of settled) if (one.status === 'rejected') throw one.reason
   }
 
-  /** Adds the children from number `from` on, as far as their queue has room. Returns false if the family is cancelled. */
-  async #add(family: OpenFamily, from: number): Promise<boolean> {
+  /** Adds the children that a family lacks, as far as their queue has room. Returns false if it is cancelled. */
+  async #add(family: OpenFamily, stored: Family): Promise<boolean> {
     const { host, owner } = this.#run
-    const { target, jobs, name, failure } = family
+    const [{ target, jobs, name, keys }, from] = [family, stored.added]
+    const members = await this.#membersOf(family, stored)
     const depth = (owner.claim.job.parent?.depth ?? 0) + 1
     const maxBytes = maxOutcomeBytesOf(jobs.length)
+    const failureOf = (number: number): ChildFailure | undefined => {
+      const { failure } = members[number] as Member
+      return (failure?.place ?? failure?.hasEffects) === undefined ? undefined : failure
+    }
     let isWanted = true
     const send = async (traced: readonly CheckedJob[]): Promise<number> => {
       let next = from
-      while (next < jobs.length) {
+      while (next < members.length) {
         const first = next
         const part = nextPartOf(traced, first - from).map((job, at) => {
-          const parent = { family: name, number: first + at, maxBytes, depth }
+          const parent = { family: name, number: first + at, maxBytes, depth, keys }
           return { ...job, terms: { ...job.terms, parent } }
         })
+        // A child that has run before is continued by a change of its own.
+        const resumed = part.findIndex((_, at) => failureOf(first + at) !== undefined)
         const change = addChildren(target.state.layout, {
           family: name,
-          from: next,
-          jobs: part,
-          failure,
+          from: first,
+          jobs: resumed === -1 ? part : part.slice(0, Math.max(1, resumed)),
+          failure: failureOf(first),
         })
         const result = await host.write(change, target.submitOwn)
         if (result === 'oldFormat') {
@@ -192,28 +188,43 @@ export class ChildCalls {
       }
       return next - from
     }
-    await family.inContext(() => inSendSpan(target.state.name, jobs.slice(from), send))
+    const missing = members.slice(from).map(({ at }) => jobs[at] as CheckedJob)
+    await family.inContext(() => inSendSpan(target.state.name, missing, send))
     return isWanted
   }
 
+  async #membersOf({ call, jobs, isOne }: OpenFamily, stored: Family): Promise<Member[]> {
+    const { earlier } = stored
+    const before = earlier === undefined ? undefined : await readOutcomes(this.#run, earlier, isOne)
+    const count = before?.all.length ?? stored.count
+    if (jobs.length !== count) {
+      const why = `has ${jobs.length} jobs, but had ${count} when it began: build the list from the results of steps`
+      throw this.#run.calls.refuse(refusal(call.step, why))
+    }
+    return before
+      ? membersAfter(before.all, isOne)
+      : jobs.map((_, at) => ({ at, failure: undefined }))
+  }
+
   /** Notes that no child of a family is at work, and none will be added. */
-  async #onEnded(family: OpenFamily, added: number, count: number): Promise<void> {
+  async #onEnded(family: OpenFamily): Promise<void> {
     const { call, index, isOne } = family
     const { log, parked } = this.#run
-    const { outcomes, ms } = await this.#readOutcomes([index, added], count)
-    const bytes = outcomes.reduce((sum, { length }) => sum + length + entryOverheadBytes, 0)
-    const edit = (before: StepLog): StepLog => ({
-      ...before,
-      childBytes: (before.childBytes ?? 0) + bytes,
-    })
-    const failed = withMissing(outcomes, count).map(parseOutcome).find(isFailure)
+    const { all, ms, ...read } = await readOutcomes(this.#run, index, isOne)
+    // An error that is forgotten has counted them already.
+    const bytes = (log.lastOutcomeOf(call.key)?.index ?? -1) > index ? 0 : read.bytes
+    this.#atWork.delete(family)
+    const { length: count } = index < (log.summary?.retriedAt ?? 0) ? membersAfter(all, isOne) : []
+    if (count > 0 && !isCancelDue(log.summary))
+      return this.#beginFamily(family, { count, earlier: index }, bytes)
+    const edit = (before: StepLog): StepLog => withChildBytes(before, bytes)
+    const failed = all.map(parseOutcome).find(isFailure)
     const ending: Decision =
-      isOne && failed ? { ms, edit, error: failed } : { ms, edit, value: [index, added] }
+      isOne && failed ? { ms, edit, error: { error: failed.error } } : { ms, edit, value: index }
     const cancelled: Ending = {
       edit,
-      error: { ...(isOne ? failed : { family: [index, added] }), error: cancellation },
+      error: { error: cancellation, ...(!isOne && { family: index }) },
     }
-    this.#atWork.delete(family)
     parked.park(call, {
       dueMs: 0,
       // Otherwise the cancellation would hit the first step of the compensation for this failure.
@@ -225,16 +236,16 @@ export class ChildCalls {
   async #outcomeOf(call: Call, entry: Entry, isOne: boolean): Promise<Outcome> {
     const isError = entry.key === errorKeyOf(call.key)
     const value = valueOf(entry.value)
-    const extent = isError ? (value as SavedError).family : (value as Extent)
+    const index = isError ? (value as SavedError).family : (value as number)
     const outcome = outcomeIn(call, entry)
-    if (extent === undefined) return outcome
-    const outcomes = await this.#outcomesOf(extent)
+    if (index === undefined) return outcome
+    const { all } = await readOutcomes(this.#run, index, isOne)
     const settled = (): PromiseSettledResult<unknown>[] =>
-      outcomes
+      all
         .map(parseOutcome)
         .map((one) =>
           isFailure(one)
-            ? { status: 'rejected', reason: rebuilt(one, call.step) }
+            ? { status: 'rejected', reason: rebuilt({ error: one.error }, call.step) }
             : { status: 'fulfilled', value: valueOf(one) },
         )
     if (isError)
@@ -246,39 +257,6 @@ export class ChildCalls {
       ...outcome,
       read: isOne ? () => (settled()[0] as PromiseFulfilledResult<unknown>).value : settled,
     }
-  }
-
-  async #outcomesOf(extent: Extent): Promise<readonly Uint8Array[]> {
-    const { host, owner, log } = this.#run
-    const name = this.#nameOf(extent[0])
-    const known = log.copy.families.get(name)
-    if (known !== undefined) return known
-    const { state } = host.owner
-    const [found] = await readSaved(state, owner.claim.workerSession.session, [
-      state.layout.family(name),
-    ])
-    await this.#readOutcomes(extent, parseFamily((found as { data: Uint8Array }).data).count)
-    return log.copy.families.get(name) as readonly Uint8Array[]
-  }
-
-  /** Reads the outcomes of the children that were added, of `count` in all. `ms` is the time of the last. */
-  async #readOutcomes([index, added]: Extent, count: number) {
-    const { host, owner, log } = this.#run
-    const { state } = host.owner
-    const name = this.#nameOf(index)
-    const paths = Array.from({ length: added }, (_, at) => state.layout.family(`${name}/${at}`))
-    const countPerRead = Math.min(
-      maxPathsPerRead,
-      Math.floor(logLimits.bytes / maxOutcomeBytesOf(count)),
-    )
-    const found = await readSaved(state, owner.claim.workerSession.session, paths, countPerRead)
-    const outcomes = found.map(({ data }) => data)
-    log.copy.families.set(name, withMissing(outcomes, count))
-    return { outcomes, ms: found.reduce((ms, { stat }) => Math.max(ms, stat.ctime), 0) }
-  }
-
-  #nameOf(index: number): string {
-    return `${this.#run.log.summary?.name ?? ''}/${index}`
   }
 
   #ensureBucket(): Promise<void> {
@@ -297,18 +275,8 @@ export class ChildCalls {
   }
 }
 
-function maxOutcomeBytesOf(count: number): number {
-  return Math.min(maxValueBytes, Math.floor(familyLimits.bytes / count))
-}
-
-function isFailure(outcome: Uint8Array | ChildFailure): outcome is ChildFailure {
-  return !(outcome instanceof Uint8Array)
-}
-
-/** The children that a cancellation has kept from being added count as cancelled. */
-function withMissing(outcomes: readonly Uint8Array[], count: number): Uint8Array[] {
-  const missing = formatOutcome({ error: cancellation })
-  return Array.from({ length: count }, (_, at) => outcomes[at] ?? missing)
+function withChildBytes(log: StepLog, bytes: number): StepLog {
+  return { ...log, childBytes: (log.childBytes ?? 0) + bytes }
 }
 
 /** Calls a function now, and returns one that gives its result, or throws its error. */

@@ -43,7 +43,15 @@ function withoutUndecided(log: StepLog | undefined): StepLog | undefined {
 /** Returns the log with which a failed job begins again, after `retry`. */
 export function retriedLog(log: StepLog | undefined): StepLog | undefined {
   const kept = withoutUndecided(log)
-  return kept && { ...kept, tries: undefined, cancel: isCancelDue(kept) ? undefined : kept.cancel }
+  if (kept === undefined) return undefined
+  const cancel = isCancelDue(kept) ? undefined : kept.cancel
+  return {
+    ...kept,
+    tries: undefined,
+    cancel,
+    retriedAt: kept.count,
+    heldBelow: kept.decided || undefined,
+  }
 }
 
 /** Returns true if `onFailed` may have undone the saved steps of a failed job, which a retry would not run again. */

@@ -2,7 +2,13 @@
 import { hash } from 'node:crypto'
 import { CoordinationError } from '@conclave/core'
 import type { JobRecord } from '../format/job-batch.ts'
-import { digestOf, entryOverheadBytes, logLimits, type StepLog } from '../format/step-log.ts'
+import {
+  digestOf,
+  entryOverheadBytes,
+  freeSignalCountOf,
+  logLimits,
+  type StepLog,
+} from '../format/step-log.ts'
 import { awaitsSignal, isFinished, phaseOf } from '../life/phase.ts'
 import { transitions } from '../life/transitions.ts'
 import { deferred, type Change, type ChangeContext } from '../writing/change.ts'
@@ -35,8 +41,10 @@ export function sendSignal(jobId: string, signal: Signal, what: string): Change<
       const { job, place } = found
       const log = logOf(found)
       const { signals = [], past = [], values, queued = 0 } = log
-      if (signals.includes(digest) || past.includes(digest))
-        return (values?.[digest] ?? value) === value
+      if (signals.includes(digest) || past.includes(digest)) {
+        const isWantedAgain = log.waits?.[digest] === 0 && freeSignalCountOf(log) === 0
+        return isWantedAgain ? secondSignalError(what) : (values?.[digest] ?? value) === value
+      }
       if (isTooLate(log, ofName, draft.nowMs)) return false
       if (id !== undefined && !context.hasLatestFormat) return oldFormatError(what, 'its option id')
       const refusal = refusalOf(log, entry, what)
@@ -79,7 +87,7 @@ export function cancel(draft: Draft, record: JobRecord): boolean {
   const before = isWaiting ? { dueMs, count: log.count } : undefined
   const next = { ...log, cancel: { before }, notices: (log.notices ?? 0) + 1 }
   if (!draft.apply(place, transitions.cancel, next, draft.nowMs)) return false
-  if (log.childBytes !== undefined) draft.setHome(log.name, { cancelledBelow: log.count })
+  draft.cancelFamilies(log)
   return true
 }
 
@@ -104,6 +112,11 @@ function refusalOf(log: StepLog, entry: Uint8Array, what: string): CoordinationE
   if (log.bytes + entry.length <= bytes) return undefined
   const message = `${what} was refused: the results and signals of the job would have ${log.bytes + entry.length} bytes, and the limit is ${bytes}; store the value elsewhere, and pass a reference`
   return new CoordinationError('LIMIT_EXCEEDED', message)
+}
+
+function secondSignalError(what: string): CoordinationError {
+  const message = `${what} was refused: the job has taken a signal of this name, and waits for another, which needs the option id to be told from a repeat`
+  return new CoordinationError('BAD_ARGUMENT', message)
 }
 
 function fullError(what: string, { bytes, maxBytes }: ChangeContext): CoordinationError {

@@ -1,6 +1,5 @@
 /** The last error of a call. Even the first run gets a copy that is rebuilt from the log, so that all runs take the same branch. */
 import type { RecordedError } from '../../support/recorded-error.ts'
-import type { ChildFailure } from '../format/family.ts'
 import type { QueueStep } from '../format/step-log.ts'
 import { storedError } from '../life/stored-error.ts'
 
@@ -8,14 +7,15 @@ const fieldLimits = { count: 10, length: 200 }
 const reservedFields = ['name', 'message', 'stack', 'cause', '__proto__']
 const maxCauseDepth = 5
 
-/** The value of an entry with an error. That of a child has the fields of its failure. */
-export interface SavedError extends ChildFailure {
+/** The value of an entry with an error. */
+export interface SavedError {
+  readonly error: RecordedError
   /** The short texts, numbers and booleans among the error's own fields, such as `status`. */
   readonly fields?: Readonly<Record<string, unknown>>
   /** Those of a step. */
   readonly attempts?: number
-  /** The family of a `runAll` that was cancelled: the index of its first entry, and the number of its outcomes. */
-  readonly family?: readonly [index: number, count: number]
+  /** The index of the family of a `runAll` that was cancelled. */
+  readonly family?: number
 }
 
 /** The call that an error has come from. */

@@ -42,8 +42,11 @@ interface Step {
 export class StepAttempts {
   /** The first step that an abort has cut short. */
   abortedStep: QueueStep | undefined
+  wasAbandoned = false
   readonly #run: Run
   readonly #running = new Set<RunningStep>()
+  /** Those of them that count their own attempts, until they are abandoned. */
+  readonly #attempts = new Map<Step, Tries>()
 
   constructor(run: Run) {
     this.#run = run
@@ -63,6 +66,16 @@ export class StepAttempts {
     })
     const step = { call, fn, rules: own ?? owner.claim.rules }
     return call.isInner ? this.#runInner(step) : this.#continue(step, this.#storedTriesOf(call))
+  }
+
+  /** Counts an attempt for each step that still runs, although its run is given up. The function learns nothing of that. */
+  async abandon(error: unknown): Promise<void> {
+    if (this.#attempts.size === 0) return
+    this.wasAbandoned = true
+    this.#run.calls.close()
+    const abandoned = [...this.#attempts]
+    this.#attempts.clear()
+    await Promise.allSettled(abandoned.map(([step, tries]) => this.#onThrown(step, tries, error)))
   }
 
   /** Publishes the oldest step that runs. */
@@ -109,12 +122,14 @@ export class StepAttempts {
     const isMarked = crashLimitOf(rules) < crashLimitOf(claim.rules)
     if (isMarked) await this.#store(call, { ...tries, dueMs: 'running' })
     let data: Uint8Array
+    this.#attempts.set(step, tries)
     try {
       data = await this.#call(call, fn, tries.count + 1)
     } catch (error) {
-      return this.#onThrown(step, tries, error)
+      if (this.#attempts.delete(step)) await this.#onThrown(step, tries, error)
+      return
     }
-    await this.#save(call, data)
+    if (this.#attempts.delete(step)) await this.#save(call, data)
   }
 
   async #onThrown(step: Step, tries: Tries, thrown: unknown): Promise<void> {
@@ -180,8 +195,7 @@ export class StepAttempts {
 
   async #save(call: Call, data: Uint8Array): Promise<void> {
     const { log, calls } = this.#run
-    log.setTries(call.step.name, undefined)
-    calls.finish(call, outcomeIn(call, (await log.save(call.key, data)) as Entry))
+    calls.finish(call, outcomeIn(call, (await log.saveStep(call, data)) as Entry))
   }
 
   /** Saves the last error of a step. */
@@ -189,16 +203,14 @@ export class StepAttempts {
     const { log, calls, host, parked } = this.#run
     const failure = savedErrorOf(error, attempts)
     const data = this.#run.encode(errorKeyOf(call.key), failure)
-    const withoutTries = (): void => log.setTries(call.step.name, undefined)
-    const tries = log.triesOf(call.step.name)
-    withoutTries()
     // A worker of 0.13.0 would run the step again, after its compensation.
-    const saved = await log.save(call.key, data, { format: 'settled', unlessCancelled: true })
+    const saved = await log.saveStep(call, data, { format: 'settled', unlessCancelled: true })
     if (typeof saved !== 'string') return calls.finish(call, outcomeIn(call, saved))
-    // No later write may give the step its attempts again.
-    log.setTries(call.step.name, tries)
     // Otherwise the cancellation would hit the first step of the compensation for this error.
-    if (saved === 'outdated') return parked.park(call, { dueMs: 0 })
+    if (saved === 'outdated') {
+      await this.#store(call, { ...noTries, count: attempts })
+      return parked.park(call, { dueMs: 0 })
+    }
     host.reportOldFormat(`the error of ${call.key}`)
     calls.halt({ error: rebuilt(failure, call.step) })
   }

@@ -9,7 +9,7 @@ import { checkStepName } from '../steps/arguments.ts'
 import type { Call } from '../steps/call.ts'
 import type { Entry } from '../steps/log-copy.ts'
 import { outcomeIn, postponedMs, Run, type RunOwner } from '../steps/run.ts'
-import { StepAttempts } from '../steps/step-attempts.ts'
+import { StepAttempts, type RunningStep } from '../steps/step-attempts.ts'
 import { refusal } from '../steps/step-calls.ts'
 import type { StepHost } from '../steps/step-host.ts'
 import { Waits } from '../steps/waits.ts'
@@ -26,6 +26,8 @@ export class Workflow {
   readonly steps: StepAttempts
   /** The calls that the function has made, by their keys. */
   readonly #kinds = new Map<string, Kind>()
+  /** For each call inside a step, the attempt of that step. The next one may repeat it. */
+  readonly #outerSteps = new Map<string, RunningStep>()
   #waits: Waits | undefined
   #children: ChildCalls | undefined
 
@@ -67,7 +69,7 @@ export class Workflow {
 
   runChildren(name: string, children: Children): Promise<unknown> {
     const all = (this.#children ??= new ChildCalls(this.run))
-    return this.#call({ type: 'run', name }, all.kindOf(name, children))
+    return this.#call({ type: 'run', name }, all.prepare(name, children))
   }
 
   /** Replaces the job's data and its log, and returns the end after which it begins again. */
@@ -96,21 +98,27 @@ export class Workflow {
 
   /** A call whose outcome is saved ignores its arguments. */
   #call(step: QueueStep, kind: Kind): Promise<unknown> {
-    const { calls, log, owner } = this.run
+    const { calls, log, parked, owner } = this.run
+    const isHeld = calls.failedBelow < log.heldBelow
     const outer = this.steps.caller
     const holder = outer?.call.key ?? owner.binding.innerName ?? holderName()
     const called = calls.begin(step, { holder, isInner: outer !== undefined }, async (call) => {
-      calls.check(() => this.#enter(call, kind))
+      calls.check(() => this.#enter(call, kind, outer))
       if (log.loading !== undefined) await log.loading
       const saved = log.outcomeOf(call.key)
-      await (saved === undefined ? kind.begin(call) : kind.finish(call, saved))
+      if (saved !== undefined) {
+        // A write of several outcomes can leave the tries of some behind.
+        if (step.type === 'step') log.setTries(step.name, undefined)
+        await kind.finish(call, saved)
+      } else if (isHeld && !call.isInner) parked.hold(call, () => kind.begin(call))
+      else await kind.begin(call)
     })
     if (outer !== undefined) called.catch((error: unknown) => (outer.inner ??= { error }))
     return called
   }
 
   /** Gives a call its key. Throws if it is a mistake. */
-  #enter(call: Call, kind: Kind): void {
+  #enter(call: Call, kind: Kind, outer: RunningStep | undefined): void {
     const { step, holder } = call
     checkStepName(step.name, `${step.type}()`)
     call.key = keyOf(step.type, step.name)
@@ -119,7 +127,9 @@ export class Workflow {
         step,
         'was called in onFailed, which has no steps: let it add a job that has them',
       )
-    if (this.#kinds.has(call.key))
+    const earlier = this.#outerSteps.get(call.key)
+    const isRepeat = earlier !== outer && earlier?.call.key === outer?.call.key
+    if (this.#kinds.has(call.key) && !isRepeat)
       throw refusal(
         step,
         'was called twice: give each call its own name, such as page-1 and page-2',
@@ -127,5 +137,6 @@ export class Workflow {
     if (step.type !== 'step' && holder !== undefined)
       throw refusal(step, `was called inside ${holder}, which would never end: call it after that`)
     this.#kinds.set(call.key, kind)
+    if (outer !== undefined) this.#outerSteps.set(call.key, outer)
   }
 }
