@@ -150,3 +150,33 @@ test('a parent waits for its children, and learns which of them have succeeded',
   await group.advance(1_000)
   expect(await familiesOf(app)).toEqual([])
 })
+
+test('the loser of a race does not swallow it while the function awaits update()', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [queue, seen] = [(await memberOf(group)).app.queue('q'), [] as string[]]
+  queue.work(async (job) => {
+    await Promise.race([job.waitFor('approved', { timeoutMs: dayMs }), job.sleep('nap', 100)])
+    await job.step('pack', () => group.clock.sleep(10_000))
+    await job.update('packed')
+    await job.step('ship', () => seen.push('ship'))
+  })
+  await queue.add(1, { id: 'x' })
+  await group.advance(5_000)
+  await queue.cancel('x')
+  await group.advance(10_000)
+  expect([seen, (await queue.get('x'))?.error?.code]).toEqual([[], 'CANCELLED'])
+})
+
+test('a job that only restarts ends too', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  queue.work(async (job) => {
+    await group.clock.sleep(1_000)
+    throw job.restart(0)
+  })
+  await queue.add(1, { id: 'x' })
+  await group.advance(2_500)
+  await queue.cancel('x')
+  await group.advance(3_000)
+  expect((await queue.get('x'))?.error?.code).toBe('CANCELLED')
+})

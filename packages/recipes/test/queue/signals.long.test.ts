@@ -124,3 +124,34 @@ test("a follower's signal gets its turn beside the steps of the leader's worker"
   expect(await far.signal('j0', 'go')).toBe(true)
   expect(count).toBeLessThan(200)
 })
+
+test('a restart keeps the signal that a late worker has not given to the loser of a race', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [queue, booked] = [(await memberOf(group)).app.queue('q'), [] as unknown[]]
+  queue.work(async (job) => {
+    const wait = job.waitFor('next', { signals: ['deposit'], timeoutMs: 9e6 })
+    const got = await Promise.race([wait, job.sleep('interest', 60_000)])
+    if (got?.timedOut === false) await job.step('book', () => booked.push(got.value))
+    throw job.restart(0)
+  })
+  await queue.add(0, { id: 'x' })
+  await group.advance(5_000)
+  await queue.pause()
+  await group.advance(70_000)
+  await queue.signal('x', 'deposit', 20, { id: 'a' })
+  await queue.resume()
+  await group.advance(5_000)
+  expect(booked).toEqual([20])
+})
+
+test('a second signal without an id is refused while the job waits for one', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  queue.work(async (job) => {
+    for (const turn of 'ab') await job.waitFor(turn, { signals: ['deposit'], timeoutMs: 9e6 })
+  })
+  await queue.add(0, { id: 'x' })
+  await queue.signal('x', 'deposit', 20)
+  await group.advance(1_000)
+  await expect(queue.signal('x', 'deposit', 20)).rejects.toThrow('needs the option id')
+})

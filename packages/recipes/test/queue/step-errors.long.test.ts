@@ -198,3 +198,31 @@ test.each([
   }
   expect(count).toBe(runCount)
 })
+
+test('a step that is retried beside a running one may repeat its inner step', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  queue.work((job) =>
+    Promise.all([
+      job.step('outer', async () => {
+        const inner = await job.step('inner', () => job.attempt)
+        return job.attempt === 1 ? fail('once') : inner
+      }),
+      job.step('slow', () => group.clock.sleep(60_000).then(() => 2)),
+    ]),
+  )
+  expect(await queue.run(1)).toEqual([1, 2])
+})
+
+test('a step that is abandoned spends an attempt, and its last error reaches the catch', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [queue, attempts] = [(await memberOf(group)).app.queue('q'), [] as number[]]
+  queue.work(
+    (job) => {
+      const hang = () => new Promise<void>(() => attempts.push(job.attempt))
+      return job.step('hang', hang, { retry: { attempts: 3 } }).catch(codeOf)
+    },
+    { maxRunMs: 1_000, abandonAfterMs: 1_000, retry: { attempts: 8 } },
+  )
+  expect([await queue.run(1), attempts]).toEqual(['TIMEOUT', [1, 2, 3]])
+})

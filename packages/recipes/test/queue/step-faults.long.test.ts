@@ -212,3 +212,29 @@ test.each([
     12 * cost,
   )
 })
+
+test('a crash between the writes of parallel steps repeats none that has one attempt', async () => {
+  await using group = await ensemble({ peers: 3, seed: 1 })
+  const [first, second] = [await memberOn(group, 1), await memberOn(group, 2)]
+  const seen: string[] = []
+  let [gate, hasCrashed] = [undefined as Promise<void> | undefined, false]
+  const fn = (job: QueueJob) =>
+    Promise.allSettled(
+      ['a', 'b', 'c', 'd'].map(async (name) => {
+        const act = async () => {
+          seen.push(name)
+          await (gate ??= group.clock.sleep(100))
+          return 'x'.repeat(200_000)
+        }
+        await job.step(name, act, { retry: { attempts: 1 } })
+        if (!hasCrashed) group.crash(1)
+        hasCrashed = true
+      }),
+    )
+  first.app.queue('q').work(fn)
+  await second.app.queue('q').add(1)
+  await group.advance(5_000)
+  second.app.queue('q').work(fn)
+  await group.advance(100_000)
+  expect([seen, await second.app.queue('q').counts()]).toMatchObject([['a', 'b', 'c', 'd'], none])
+})
