@@ -24,7 +24,7 @@ async function shop() {
     act: (job: QueueJob, name: string) => job.step(name, () => void seen.push(name)),
     /** Like `act`, but fails while the world is down. */
     tryTo: (job: QueueJob, name: string, options = once) =>
-      job.step(name, () => void (world.isDown ? fail('down') : seen.push(name)), options),
+      job.step(name, () => (world.isDown ? fail('down') : seen.push(name)), options),
     [Symbol.asyncDispose]: () => group[Symbol.asyncDispose](),
   }
 }
@@ -43,10 +43,11 @@ test.each(cases)(
     const { group, orders, parcels, act, tryTo } = it
     const shipLater = (job: QueueJob) => job.sleep('pack', 30_000).then(() => act(job, 'ship'))
     const ship = {
-      'failed step': (job) => tryTo(job, 'ship'),
-      'retrying step': (job) => tryTo(job, 'ship', { retry: { attempts: 9, backoffMs: 20_000 } }),
+      'failed step': (job: QueueJob) => tryTo(job, 'ship'),
+      'retrying step': (job: QueueJob) =>
+        tryTo(job, 'ship', { retry: { attempts: 9, backoffMs: 20_000 } }),
       sleep: shipLater,
-      child: (job) => job.run('ship', parcels, 1),
+      child: (job: QueueJob) => job.run('ship', parcels, 1),
     }[sibling]
     parcels.work(shipLater)
     orders.work(async (job) => {

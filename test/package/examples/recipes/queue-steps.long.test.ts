@@ -49,7 +49,7 @@ test('a step releases its connection after each attempt', async () => {
   })
   let [bookCount, releaseCount] = [0, 0]
   const pool = { connect: () => Promise.resolve({ release: () => (releaseCount += 1) }) }
-  const book = (_client: unknown, _data: unknown): Promise<void> =>
+  const book: (client: unknown, data: unknown) => Promise<void> = () =>
     (bookCount += 1) === 1 ? Promise.reject(new Error('busy')) : Promise.resolve()
 
   app.queue('trips').work(async (job) => {

@@ -6,7 +6,7 @@ import { orUnknown } from '../../support/writes/unknown-outcome.ts'
 import { checkGroupLimits, checkLimits, groupIn } from '../arguments.ts'
 import type { GroupRules } from '../format/group-rules.ts'
 import { withOverrides, type Settings } from '../format/settings.ts'
-import type { GroupCall, QueueGroupLimits, QueueLimits } from '../types.ts'
+import type { GroupCall, QueueGroupLimits } from '../types.ts'
 import { changeRules } from '../writing/rule-changes.ts'
 import type { QueueLink } from './queue-link.ts'
 
@@ -26,7 +26,7 @@ export async function setLimits(
     const message = `${what} needs limits such as { maxRunning: 4 }, without retry. Only with the option group can it take false`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
-  const checked = checkLimits(limits as QueueLimits, what)
+  const checked = checkLimits(limits, what)
   return setSettings(link, what, (stored) => withOverrides(stored, checked), options)
 }
 

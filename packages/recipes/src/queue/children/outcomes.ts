@@ -1,5 +1,6 @@
 /** Reads the outcomes of the children of one call. After a retry of the parent, those lie in several families. */
 import type { ReadResult } from '@conclave/core'
+import { isBytes } from '@conclave/core/internal'
 import {
   formatOutcome,
   maxOutcomeBytesOf,
@@ -68,5 +69,5 @@ export function membersAfter(all: readonly Uint8Array[], isOne: boolean): Member
 }
 
 export function isFailure(outcome: ChildOutcome): outcome is ChildFailure {
-  return !(outcome instanceof Uint8Array)
+  return !isBytes(outcome)
 }

@@ -25,7 +25,6 @@ class CallPromise extends Promise<unknown> {
 
   isAwaited = false
 
-  // oxlint-disable-next-line unicorn/no-thenable
   override then<A = unknown, B = never>(
     onValue?: ((value: unknown) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,

@@ -97,9 +97,9 @@ export class Run {
     const { value, ...terms } = this.calls.check(make)
     const data = this.encode(call.key, value)
     const saved = await this.log.save(call.key, data, { ...terms, unlessCancelled: true })
-    if (typeof saved !== 'string') return follow(saved)
     if (saved === 'oldFormat') this.host.reportOldFormat(call.key)
-    this.postpone(call, resume)
+    if (typeof saved === 'string') this.postpone(call, resume)
+    else follow(saved)
   }
 
   /** Returns an entry, and reserves its size. */

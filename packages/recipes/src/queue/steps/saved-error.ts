@@ -1,4 +1,5 @@
 /** The last error of a call. Even the first run gets a copy that is rebuilt from the log, so that all runs take the same branch. */
+import { isError } from '@conclave/core/internal'
 import type { RecordedError } from '../../support/recorded-error.ts'
 import type { QueueStep } from '../format/step-log.ts'
 import { storedError } from '../life/stored-error.ts'
@@ -44,8 +45,9 @@ export function originOf(thrown: unknown): Origin | undefined {
 
 /** Like `originOf`, but the copy may also be among the causes. */
 export function findOrigin(thrown: unknown, depth = maxCauseDepth): Origin | undefined {
-  if (!(thrown instanceof Error) || depth < 0) return undefined
-  const causes: unknown[] = thrown instanceof AggregateError ? thrown.errors : [thrown.cause]
+  if (!isError(thrown) || depth < 0) return undefined
+  const { errors } = thrown as Partial<AggregateError>
+  const causes: unknown[] = Array.isArray(errors) ? errors : [thrown.cause]
   return causes.reduce<Origin | undefined>(
     (found, cause) => found ?? findOrigin(cause, depth - 1),
     originOf(thrown),

@@ -112,12 +112,16 @@ export class StepAttempts {
       report(error)
       return this.#fail(call, error, tries.count + 1)
     }
-    if (tries.dueMs > run.host.owner.state.clock.earliestMs)
-      return this.#park(step, tries, claim.job.error)
+    if (tries.dueMs > run.host.owner.state.clock.earliestMs) {
+      this.#park(step, tries, claim.job.error)
+      return
+    }
     const resume = (): Promise<void> => this.#continue(step, tries)
     if (!run.mayBegin(call, resume)) return
-    if (run.host.mustProbe(claim, run.log.summary) && !(await this.#probe(call, tries)))
-      return run.postpone(call, resume)
+    if (run.host.mustProbe(claim, run.log.summary) && !(await this.#probe(call, tries))) {
+      run.postpone(call, resume)
+      return
+    }
     // The job's own count of crashes would let it run too often.
     const isMarked = crashLimitOf(rules) < crashLimitOf(claim.rules)
     if (isMarked) await this.#store(call, { ...tries, dueMs: 'running' })
@@ -140,7 +144,8 @@ export class StepAttempts {
     if (thrown instanceof Later) {
       const next = { ...tries, dueMs: run.deadlineIn(thrown.ms) }
       await this.#store(call, next)
-      return this.#park(step, next, undefined)
+      this.#park(step, next, undefined)
+      return
     }
     if (!(thrown instanceof Fatal) && this.#isInterrupted(thrown)) {
       this.abortedStep ??= call.step
@@ -205,14 +210,14 @@ export class StepAttempts {
     const data = this.#run.encode(errorKeyOf(call.key), failure)
     // A worker of 0.13.0 would run the step again, after its compensation.
     const saved = await log.saveStep(call, data, { format: 'settled', unlessCancelled: true })
-    if (typeof saved !== 'string') return calls.finish(call, outcomeIn(call, saved))
-    // Otherwise the cancellation would hit the first step of the compensation for this error.
     if (saved === 'outdated') {
+      // Otherwise the cancellation would hit the first step of the compensation for this error.
       await this.#store(call, { ...noTries, count: attempts })
-      return parked.park(call, { dueMs: 0 })
-    }
-    host.reportOldFormat(`the error of ${call.key}`)
-    calls.halt({ error: rebuilt(failure, call.step) })
+      parked.park(call, { dueMs: 0 })
+    } else if (saved === 'oldFormat') {
+      host.reportOldFormat(`the error of ${call.key}`)
+      calls.halt({ error: rebuilt(failure, call.step) })
+    } else calls.finish(call, outcomeIn(call, saved))
   }
 
   /** Calls the function of a step, and returns the entry for its result. */

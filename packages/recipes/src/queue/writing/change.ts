@@ -4,9 +4,9 @@ import type { PendingCall } from '../../support/calls/call-timeouts.ts'
 import type { Urgency } from '../format-guard.ts'
 import type { JobPlace } from '../format/layout.ts'
 import type { RulesKind } from '../format/settings.ts'
-import { Draft } from './draft.ts'
+import type { Draft } from './draft.ts'
 import type { Room } from './evictor.ts'
-import { GroupRoom } from './group-room.ts'
+import type { GroupRoom } from './group-room.ts'
 
 /** What a change returns if it has done nothing, and must be applied to the next draft. */
 export const deferred = Symbol('deferred')

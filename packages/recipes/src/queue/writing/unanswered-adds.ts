@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto'
 import { textPropertyOf } from '@conclave/core/internal'
-import { PendingCall } from '../../support/calls/call-timeouts.ts'
+import type { PendingCall } from '../../support/calls/call-timeouts.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import type { CheckedJob } from '../arguments.ts'
 import type { Change } from './change.ts'
