@@ -210,6 +210,7 @@ a.button:hover { border-color: currentColor; text-decoration: none; }
   td .error { flex-basis: 100%; min-width: 0; }
   td.actions { justify-content: space-between; }
   td.actions button { padding: .4rem .8rem; }
+  .heading .title:has(+ .buttons) { flex-basis: 100%; }
   .groups td.actions { justify-content: flex-start; margin-top: .3rem; }
   a.button { padding: .4rem .8rem; }
   .workflow tr { display: grid; grid-template-columns: 1fr auto; }
