@@ -8,20 +8,12 @@ import {
   parseOutcome,
   type ChildFailure,
   type ChildOutcome,
+  type Outcomes,
 } from '../format/family.ts'
 import { entryOverheadBytes, logLimits } from '../format/step-log.ts'
 import { cancellation } from '../life/errors.ts'
 import { maxPathsPerRead, readSaved } from '../steps/log-copy.ts'
 import type { Run } from '../steps/run.ts'
-
-/** What is known of a call once the children of one of its families have ended. */
-export interface Outcomes {
-  /** One for each child of the call. A child that was never added counts as cancelled. */
-  readonly all: readonly Uint8Array[]
-  /** The time of the family's last outcome, and what its outcomes count against `maxBytes`. */
-  readonly ms: number
-  readonly bytes: number
-}
 
 /** A child that a family adds: its index among those of the call, and how it has ended before. */
 export interface Member {
