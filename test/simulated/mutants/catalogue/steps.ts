@@ -69,8 +69,8 @@ export const stepMutants: readonly Mutant[] = [
     'a replay begins a new family for a call that has one',
     {
       file: 'children/child-calls.ts',
-      from: 'return follow(begun)',
-      to: 'if (isOne) return follow(begun)',
+      from: 'if (begun === undefined)',
+      to: 'if (begun === undefined || !isOne)',
     },
     workflows,
   ),
