@@ -204,4 +204,7 @@ export type {
   Storable,
   Stored,
   StoredAsIs,
+  StoredIfKnown,
+  IfKnown,
+  IsTuple,
 } from './support/encoding/stored-types.ts'

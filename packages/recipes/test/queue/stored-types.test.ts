@@ -57,3 +57,38 @@ test('a result that cannot be stored, and a signal that the queue does not name,
   }
   expectTypeOf(use).toBeFunction()
 })
+
+test('a tuple keeps its fixed elements, and a result takes its type from its use', () => {
+  expectTypeOf<Stored<[Money, ...number[]]>>().toEqualTypeOf<[string, ...number[]]>()
+  expectTypeOf<Stored<[...number[], Money]>>().toEqualTypeOf<[...number[], string]>()
+  expectTypeOf<Stored<Money[] & { count: number }>>().toEqualTypeOf<string[]>()
+  const use = (job: QueueJob, query: <Row>() => Promise<Row>): Promise<{ id: number }> =>
+    job.step('a', () => query())
+  expectTypeOf(use).toBeFunction()
+})
+
+test('generic helpers and a mock of step compile, and an inferred result is still the copy', () => {
+  const declared = <T>(job: QueueJob, fn: () => Promise<T>): Promise<T> => job.step('a', fn)
+  const bounded = async <T extends { id: string }>(job: QueueJob, fn: () => T): Promise<string> =>
+    (await job.step('a', fn)).id
+  const nested = async <T>(job: QueueJob, fn: () => Promise<{ rows: T[] }>): Promise<T[]> =>
+    (await job.step('a', fn)).rows
+  const child = <T>(job: QueueJob, queue: Queue<number, T>): Promise<T> => job.run('a', queue, 1)
+  const inferred = <T>(job: QueueJob, fn: () => T) => job.step('a', fn)
+  const mock: Pick<QueueJob, 'step'> = { step: async (_name, fn) => await fn() }
+
+  expectTypeOf([declared, bounded, nested, child, mock]).toBeArray()
+  expectTypeOf(inferred<Money>).returns.toEqualTypeOf<Promise<string>>()
+})
+
+test('a job and a queue that name their signals fit the types that name none', () => {
+  interface Signals {
+    paid: number
+  }
+  const jobs = (job: QueueJob<string, Signals>): [QueueJob, QueueJob<string>] => [job, job]
+  const queues = (queue: Queue<string, number, Signals>): Queue => {
+    queue.work((job: QueueJob<string>) => job.data.length)
+    return queue
+  }
+  expectTypeOf([jobs, queues]).toBeArray()
+})

@@ -23,6 +23,13 @@ export type NeverStored =
   | { readonly bodyUsed: boolean }
   | { readonly href: string; readonly searchParams: object }
 
+/** True for an array of a fixed length, or with a fixed first or last element. */
+export type IsTuple<T extends readonly unknown[]> = number extends T['length']
+  ? T extends readonly [unknown, ...unknown[]] | readonly [...unknown[], unknown]
+    ? true
+    : false
+  : true
+
 /** The type of the copy that comes back for a stored `T`. An object becomes what its `toJSON` returns, or else loses its methods. */
 export type Stored<T> = unknown extends T
   ? T
@@ -33,9 +40,9 @@ export type Stored<T> = unknown extends T
       : T extends { toJSON(): infer Json }
         ? Stored<Json>
         : T extends readonly unknown[]
-          ? number extends T['length']
-            ? Stored<T[number]>[]
-            : { [Index in keyof T]: Stored<T[Index]> }
+          ? IsTuple<T> extends true
+            ? { [Index in keyof T]: Stored<T[Index]> }
+            : Stored<T[number]>[]
           : {
               [
                 Key in keyof T as unknown extends T[Key]
@@ -63,7 +70,24 @@ export type RefusedPartOf<T, Depth extends unknown[] = []> = unknown extends T
           ? never
           : RefusedPartOf<T extends readonly unknown[] ? T[number] : T[keyof T], [...Depth, 0]>
 
-/** `unknown` if a `T` can be stored. Otherwise it is a type that no function has, and that names the part. */
-export type Storable<T> = [RefusedPartOf<T>] extends [never]
-  ? unknown
-  : { readonly 'its result has a part that cannot be stored': RefusedPartOf<T> }
+/**
+ * `Known`, unless `T` is `never` or depends on a type parameter. A plain conditional type would accept nothing in a generic function.
+ * But the compiler takes an undecided index for its branch that is not `any`, and `any` selects the index signature.
+ */
+export type IfKnown<T, Known, Otherwise> = {
+  otherwise: Otherwise
+  [known: number]: Known
+  // oxlint-disable-next-line typescript/no-explicit-any -- No other type has that effect.
+}[[T] extends [never] ? 'otherwise' : any]
+
+/** `unknown`, unless a `T` is known to be refused. Then it is a type that no function has, and that names the part. */
+export type Storable<T> = IfKnown<
+  RefusedPartOf<T>,
+  { readonly 'its result has a part that cannot be stored': RefusedPartOf<T> },
+  unknown
+>
+
+/** `Stored<T>`. Inside a generic function, which cannot know what a copy loses, it counts as `T`. The first branch lets the caller's type infer `T`. */
+export type StoredIfKnown<T> = [T] extends [never]
+  ? T
+  : IfKnown<RefusedPartOf<T> | true, Stored<T>, T>
