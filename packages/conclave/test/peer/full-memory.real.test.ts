@@ -140,6 +140,23 @@ describe.each(['a local session', 'the wire'])('with full memory, over %s', (way
     expect(await app.once('job', () => 1)).toBe(1)
   })
 
+  test('a signal passes, even if it shares its transaction with an add that is refused', async () => {
+    const { app, memory } = await openApp()
+    const queue = app.queue('q')
+    memory.usedBytes = 58 * mib
+    await queue.add(0, { id: 'waiting' })
+    await fill(app.map('orders'))
+    await queue.add(value.repeat(3)).catch(() => undefined)
+
+    const outcomes = await Promise.allSettled([
+      queue.signal('waiting', 'first', 1),
+      queue.add(value),
+      queue.signal('waiting', 'second', 2),
+    ])
+
+    expect(outcomes).toMatchObject([{ value: true }, { reason: refusal }, { value: true }])
+  })
+
   test('a small map with evict loses no key for other data, even when the reserve is gone', async () => {
     const { app, memory } = await openWithReserve()
     const map = app.map('sessions', { evict: true })

@@ -1,13 +1,27 @@
 /** Saved steps stay within the limit of their queue, and some jobs always go on. */
 import { CoordinationError } from '@conclave/core'
-import type { QueueJob } from 'conclave/recipes'
-import { ensemble } from '@conclave/testing'
+import type { QueueJob, QueueLimits } from 'conclave/recipes'
+import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { QueueLink } from '../../src/queue/calls/queue-link.ts'
+import type { Change } from '../../src/queue/writing/change.ts'
 import { memberOf } from '../members-of.ts'
 import { none, numbered, range } from './helpers.ts'
 
 const dayMs = 86_400_000
+
+/** Refuses changes for lack of memory, until the returned function is called. */
+function fillMemory(isRefused: (change: Change) => boolean): () => void {
+  // oxlint-disable-next-line typescript/unbound-method
+  const { submit } = QueueLink.prototype
+  const refusing = vi.spyOn(QueueLink.prototype, 'submit')
+  onTestFinished(() => refusing.mockRestore())
+  refusing.mockImplementation(function (this: QueueLink, what, change, ...rest) {
+    if (!isRefused(change)) return submit.call(this, what, change, ...rest)
+    return Promise.reject(new CoordinationError('LIMIT_EXCEEDED', 'full', { limit: 'memory' }))
+  })
+  return () => refusing.mockRestore()
+}
 
 test('later steps wait in a full queue, and all jobs end once their signals come', async () => {
   await using group = await ensemble({ peers: 1 })
@@ -60,20 +74,71 @@ test('once the leader refuses steps as backlog, only the oldest jobs go on, and 
   }
   queue.work(run, { concurrency: 1 })
   await group.advance(500)
-  // oxlint-disable-next-line typescript/unbound-method
-  const { submit } = QueueLink.prototype
-  const refusing = vi.spyOn(QueueLink.prototype, 'submit')
-  onTestFinished(() => refusing.mockRestore())
-  refusing.mockImplementation(function (this: QueueLink, what, change, ...rest) {
-    if (change.isBacklog !== true) return submit.call(this, what, change, ...rest)
-    return Promise.reject(new CoordinationError('LIMIT_EXCEEDED', 'full', { limit: 'memory' }))
-  })
+  const free = fillMemory(({ isBacklog }) => isBacklog === true)
   await group.advance(100_000)
   expect([seen, errors.map(String)]).toEqual([
     range(8),
     [expect.stringContaining('no memory left')],
   ])
-  refusing.mockRestore()
+  free()
   await group.advance(31_000)
   expect(seen.toSorted((a, b) => a - b)).toEqual(range(30))
+})
+
+/** The job `holder` waits for a signal, and its end frees the memory that the results of two others need. */
+async function withUnsavedResults(group: TestEnsemble, limits?: QueueLimits) {
+  const { app } = await memberOf(group)
+  const queue = app.queue<number>('q', limits)
+  const seen = { steps: [] as number[], runningCount: 0, mostRunning: 0 }
+  await queue.add(-1, { id: 'holder', group: 'acme' })
+  const run = async (job: QueueJob<number>): Promise<void> => {
+    if (job.id === 'holder') await job.waitFor('go', { timeoutMs: dayMs }).then(() => free())
+    else await job.step('large', () => seen.steps.push(job.data) && 'x'.repeat(50_000))
+    seen.mostRunning = Math.max(seen.mostRunning, (seen.runningCount += 1))
+    await group.clock.sleep(5_000)
+    seen.runningCount -= 1
+  }
+  const work = queue.work(run, { concurrency: 2 })
+  await group.advance(500)
+  const free = fillMemory(({ bytes }) => bytes > 50_000)
+  await queue.addAll(range(2).map((data) => ({ data, group: 'acme' })))
+  await group.advance(300_000)
+  return { queue, seen, work }
+}
+
+test('results wait for memory without their slots, and no step runs twice', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { queue, seen } = await withUnsavedResults(group)
+
+  await queue.signal('holder', 'go')
+  await group.advance(20_000)
+
+  expect(seen).toMatchObject({ steps: [0, 1], mostRunning: 2 })
+  expect(await queue.counts()).toMatchObject(none)
+})
+
+test.each([{ maxRunning: 2 }, { perGroup: { maxRunning: 2 } }])(
+  'results that fill %j are given up only for a job that waits, and the queue drains',
+  async (limits) => {
+    await using group = await ensemble({ peers: 1 })
+    const { queue, seen } = await withUnsavedResults(group, limits)
+    expect(seen.steps).toEqual([0, 1])
+
+    await queue.signal('holder', 'go')
+    await group.advance(60_000)
+
+    expect(await queue.counts()).toMatchObject(none)
+  },
+)
+
+test('a result that waits for memory lets its job be removed, and its worker stop', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { queue, work } = await withUnsavedResults(group)
+  const [first] = (await queue.list({ state: 'running' })).jobs
+
+  await queue.remove(first?.id as string)
+  await Promise.all([work.stop(), group.advance(40_000)])
+
+  const { running, waiting, delayed } = await queue.counts()
+  expect([running, waiting + delayed]).toEqual([0, 2])
 })

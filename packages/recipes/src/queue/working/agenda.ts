@@ -18,6 +18,8 @@ export interface WorkerFacts {
   readonly state: QueueState
   readonly rules: WorkerRules
   readonly claims: Claims
+  /** The number of claims that have lent their slots. */
+  readonly lentCount: number
   readonly workerId: string
   readonly workerSession: WorkerSession | undefined
   readonly mayClaim: boolean
@@ -60,7 +62,8 @@ export function agendaOf(facts: WorkerFacts): Agenda {
 
   // The index does not have a returned job yet, so the next claim would overtake it.
   const mayClaim = facts.mayClaim && index !== undefined && !claims.hasReturned
-  const slotCount = rules.concurrency - claims.held.size + claims.standby.waiting.size
+  const slotCount =
+    rules.concurrency - claims.held.size + claims.standby.waiting.size + facts.lentCount
   const isLimited = isThrottled(settings)
   const free = isLimited ? Math.min(slotCount, roomOf(usage, settings, nowMs)) : slotCount
   const mayPrefetch = !isLimited && groupRateOf(settings.perGroup) === false
