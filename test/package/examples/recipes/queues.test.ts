@@ -86,6 +86,26 @@ test('run returns the result of a job', async () => {
   expect(count).toBe(7)
 })
 
+test('watch yields the states of a job, and last its result', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const reports = (await joinOne(group)).queue<string, number>('reports')
+  const [show, { signal }] = [vi.fn(), new AbortController()]
+  reports.work(async ({ data, progress }) => {
+    progress('counting')
+    await group.clock.sleep(2_000)
+    return data.length
+  })
+
+  const follow = async (): Promise<void> => {
+    const { id } = await reports.add('2027-02', { keepMs: 60_000 })
+    for await (const job of reports.watch(id, { signal })) show(job.state, job.progress, job.result)
+  }
+  await Promise.all([follow(), group.advance(3_000)])
+
+  expect(show).toHaveBeenCalledWith('running', 'counting', undefined)
+  expect(show.mock.lastCall?.toSpliced(1, 1)).toEqual(['done', 7])
+})
+
 test('the jobs of one error are retried, and old failures are cleared', async () => {
   await using group = await ensemble({ peers: 1 })
   const mails = (await joinOne(group)).queue<Mail>('mails')
