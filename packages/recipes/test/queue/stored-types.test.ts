@@ -69,7 +69,7 @@ test('a tuple keeps its fixed elements, and a result takes its type from its use
 
 test('generic helpers and a mock of step compile, and an inferred result is still the copy', () => {
   const declared = <T>(job: QueueJob, fn: () => Promise<T>): Promise<T> => job.step('a', fn)
-  const bounded = async <T extends { id: string }>(job: QueueJob, fn: () => T): Promise<string> =>
+  const bounded = async <T extends { id: string }>(job: QueueJob, fn: () => T): Promise<T['id']> =>
     (await job.step('a', fn)).id
   const nested = async <T>(job: QueueJob, fn: () => Promise<{ rows: T[] }>): Promise<T[]> =>
     (await job.step('a', fn)).rows

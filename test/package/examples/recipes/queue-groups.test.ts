@@ -47,6 +47,7 @@ test("a group's own limits replace perGroup, until they are deleted", async () =
   expect(await runningAfter(1_000)).toBe(2)
   await sync.setLimits({ maxRunning: Infinity }, { group: 'acme' })
   expect(await runningAfter(200)).toBe(10)
+  expect(await runningAfter(3_000)).toBe(0)
 })
 
 test('one group is paused, counted and cleared, and a missing name selects nothing', async () => {
