@@ -1,6 +1,6 @@
 /** What happens to the other calls and the children of a job that has compensated and failed, also after a retry by hand. */
 import { ensemble } from '@conclave/testing'
-import type { QueueJob } from 'conclave/recipes'
+import type { QueueJob, StepOptions } from 'conclave/recipes'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
 import { fail, familiesOf, numbered } from './helpers.ts'
@@ -23,7 +23,7 @@ async function shop() {
     parcels: app.queue('parcels'),
     act: (job: QueueJob, name: string) => job.step(name, () => void seen.push(name)),
     /** Like `act`, but fails while the world is down. */
-    tryTo: (job: QueueJob, name: string, options = once) =>
+    tryTo: (job: QueueJob, name: string, options: StepOptions = once) =>
       job.step(name, () => (world.isDown ? fail('down') : seen.push(name)), options),
     [Symbol.asyncDispose]: () => group[Symbol.asyncDispose](),
   }
