@@ -27,6 +27,7 @@ export class Faults {
   readonly #random: Random
   readonly #note: (line: string) => void
   readonly #disaster: Disaster | undefined
+  readonly #speedup: number
   readonly #classes: readonly FaultClass[]
   readonly #lossRate: number
   /** The peers that a crash or a pause affects now. */
@@ -43,8 +44,9 @@ export class Faults {
     wires: WireSessions | undefined,
     random: Random,
     note: (line: string) => void,
-    disaster: Disaster | undefined,
+    { disaster, speedup }: { readonly disaster: Disaster | undefined; readonly speedup: number },
   ) {
+    this.#speedup = speedup
     this.#ensemble = ensemble
     this.#wires = wires
     this.#random = random
@@ -93,7 +95,8 @@ export class Faults {
     onDisaster: (step: DisasterStep) => void,
   ): Promise<void> {
     const { clock } = this.#ensemble
-    const untilMs = this.#nowMs + forMs
+    const shortened = (ms: number): number => Math.ceil(ms / this.#speedup)
+    const untilMs = this.#nowMs + shortened(forMs)
     const running: Promise<void>[] = []
     const kinds = this.#classes.filter((one) => one !== 'lost replies')
     this.#note(`faults: ${this.#classes.join(', ')}`)
@@ -103,9 +106,9 @@ export class Faults {
       running.push(this.#track(cause(scene, onDisaster)))
     }
     while (this.#nowMs < untilMs) {
-      await clock.sleep(this.#random.integer(pauseMs.from, pauseMs.upTo))
+      await clock.sleep(shortened(this.#random.integer(pauseMs.from, pauseMs.upTo)))
       if (kinds.length === 0) continue
-      const durationMs = this.#random.pick(durationsMs)
+      const durationMs = shortened(this.#random.pick(durationsMs))
       running.push(this.#track(this.#begin(this.#random.pick(kinds), durationMs, sessions)))
     }
     await Promise.all(running)

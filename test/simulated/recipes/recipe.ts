@@ -59,6 +59,8 @@ export interface Recipe {
   (run: Run): Workload
   /** The disasters that its invariant allows for. Default: none. */
   readonly disasters?: readonly Disaster[]
+  /** Shortens the time with faults, each fault and the pauses between them by this factor. Default: 1. */
+  readonly speedup?: number
 }
 
 /**

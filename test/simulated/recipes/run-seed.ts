@@ -46,7 +46,10 @@ export async function runSeed(
     trace.push(`${(group.nowMs / 1_000).toFixed(6)} ${line}`)
   }
   const wires = kind === 'embedded' ? undefined : new WireSessions(byPosition(group), kind)
-  const faults = new Faults(group, wires, new Random(seed, 'faults'), note, disaster)
+  const faults = new Faults(group, wires, new Random(seed, 'faults'), note, {
+    disaster,
+    speedup: recipe.speedup ?? 1,
+  })
   // The first broken invariant ends the run at once.
   let fail: (error: Error) => void = () => undefined
   const broken = new Promise<never>((_, reject) => (fail = reject))

@@ -1,12 +1,14 @@
-/** Mutants of a queue's groups: one exceeds a limit, or starves. */
+/** Mutants of a queue's groups: one exceeds a limit, ignores its pause, or starves. */
 import { posix } from 'node:path'
 import { failing, type Edit, type Mutant } from '../mutant.ts'
 
 const workload = failing('test/simulated/recipes/seeds', 'queue keeps its invariant')
 
-function mutant(id: string, bug: string, { file, from, to }: Edit): Mutant {
+const limits = failing('test/simulated/recipes/queue-limits', 'limits and pauses hold')
+
+function mutant(id: string, bug: string, { file, from, to }: Edit, found = workload): Mutant {
   const edits = [{ file: posix.join('packages/recipes/src/queue/groups', file), from, to }]
-  return { id, bug, expects: [], edits, found: workload }
+  return { id, bug, expects: [], edits, found }
 }
 
 export const queueGroupMutants: readonly Mutant[] = [
@@ -25,4 +27,74 @@ export const queueGroupMutants: readonly Mutant[] = [
     from: 'a.runningCount - b.runningCount',
     to: 'b.runningCount - a.runningCount',
   }),
+  mutant(
+    'X3203',
+    'a worker keeps the old limits of a group that has jobs',
+    {
+      file: 'group-index.ts',
+      from: '    group.limits = this.limitsOf(group.name)\n',
+      to: '',
+    },
+    limits,
+  ),
+  mutant(
+    'X3204',
+    'a claim does not check that its worker knows the latest pause and limits',
+    {
+      file: 'group-plan.ts',
+      from: '    if (hasRules)\n',
+      to: '    if (false)\n',
+    },
+    limits,
+  ),
+  mutant(
+    'X3205',
+    'a worker does not note the pause of a group',
+    {
+      file: 'group-index.ts',
+      from: 'return this.rules.byGroup.get(name)?.isPaused === true',
+      to: 'return false',
+    },
+    limits,
+  ),
+  mutant(
+    'X3206',
+    'the group that has started a job last goes first',
+    {
+      file: 'turns.ts',
+      from: 'a.turn - b.turn',
+      to: 'b.turn - a.turn',
+    },
+    limits,
+  ),
+  mutant(
+    'X3207',
+    'a claim that stands by starts beside the job that it waits for',
+    {
+      file: '../working/standby.ts',
+      from: 'share.activeCount < share.allowance',
+      to: 'share.activeCount <= share.allowance',
+    },
+    limits,
+  ),
+  mutant(
+    'X3208',
+    "a worker's allowance in a group leaves out the claims of others",
+    {
+      file: '../working/worker-plan.ts',
+      from: 'allowance: maxRunning - othersCount',
+      to: 'allowance: maxRunning',
+    },
+    limits,
+  ),
+  mutant(
+    'X3209',
+    'a new maxRunning leaves out the jobs that other workers already run',
+    {
+      file: '../working/agenda.ts',
+      from: 'settings.maxRunning - uncountedIn(usage, index, facts, crashed)',
+      to: 'settings.maxRunning',
+    },
+    limits,
+  ),
 ]

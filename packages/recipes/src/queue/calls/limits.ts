@@ -22,11 +22,12 @@ export async function setLimits(
       limits === false ? undefined : checkGroupLimits(limits as QueueGroupLimits, 'limits')
     return setRules(link, what, group, { limits: own }, options)
   }
-  if (typeof limits !== 'object' || limits === null || 'retry' in limits) {
+  const mayBeLimits = typeof limits === 'object' && limits !== null && !('retry' in limits)
+  const checked = mayBeLimits ? checkLimits(limits, what) : {}
+  if (Object.keys(checked).length === 0) {
     const message = `${what} needs limits such as { maxRunning: 4 }, without retry. Only with the option group can it take false`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
-  const checked = checkLimits(limits, what)
   return setSettings(link, what, (stored) => withOverrides(stored, checked), options)
 }
 
@@ -65,6 +66,6 @@ async function setRules(
 ): Promise<void> {
   if (await withCaller(link.submit(what, changeRules(link.state.layout, group, fields), call)))
     return
-  const message = `${what} was refused, because the rules of a group would lock out the processes of 0.13.0: call it again once none is left, from a process that may read the app's members`
+  const message = `${what} was refused, because the rules of a group would lock out the processes of 0.13.0: call it again once none is left, from a process that may read the app's members. On ZooKeeper, they need 3.6 or later`
   throw new CoordinationError('UNIMPLEMENTED', message)
 }

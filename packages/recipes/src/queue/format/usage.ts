@@ -117,7 +117,11 @@ export function mergedStarts(recent: RecentStarts, rate: QueueRate, nowMs: numbe
 }
 
 /** Returns how many jobs may start now. */
-export function roomOf(usage: Usage, { maxRunning, rate }: Limits, nowMs: number): number {
+export function roomOf(
+  usage: Usage,
+  { maxRunning, rate }: Pick<Limits, 'maxRunning' | 'rate'>,
+  nowMs: number,
+): number {
   const running = Object.values(usage.running).reduce((sum, count) => sum + count, 0)
   return Math.min(maxRunning - running, rate === false ? Infinity : rateRoomOf(usage, rate, nowMs))
 }

@@ -4,7 +4,7 @@
  */
 import type { Session } from '@conclave/core'
 import type { WorkerRules } from '../arguments.ts'
-import { groupRateOf, isThrottled } from '../format/settings.ts'
+import { groupRateOf, isThrottled, type QueueRate } from '../format/settings.ts'
 import { nextRoomMs, redated, refunded, roomOf, type Usage } from '../format/usage.ts'
 import type { QueueState } from '../queue-state.ts'
 import type { Claims } from './claims.ts'
@@ -65,12 +65,13 @@ export function agendaOf(facts: WorkerFacts): Agenda {
   const slotCount =
     rules.concurrency - claims.held.size + claims.standby.waiting.size + facts.lentCount
   const isLimited = isThrottled(settings)
-  const free = isLimited ? Math.min(slotCount, roomOf(usage, settings, nowMs)) : slotCount
+  const maxRunning = settings.maxRunning - uncountedIn(usage, index, facts, crashed)
+  const roomUnder = (rate: QueueRate | false): number => roomOf(usage, { maxRunning, rate }, nowMs)
+  const free = isLimited ? Math.min(slotCount, roomUnder(settings.rate)) : slotCount
   const mayPrefetch = !isLimited && groupRateOf(settings.perGroup) === false
   const total = mayClaim ? free + (mayPrefetch ? claims.prefetchCount : 0) : 0
   const startableMs = index === undefined ? Infinity : startableSinceMs(index, claims)
-  const hasNoSlot =
-    slotCount <= 0 || (free <= 0 && roomOf(usage, { ...settings, rate: false }, nowMs) <= 0)
+  const hasNoSlot = slotCount <= 0 || (free <= 0 && roomUnder(false) <= 0)
   const wantsJobs = mayClaim && startableMs !== Infinity
 
   const progressWaitMs = claims.progressed.size > 0 ? facts.progressMs - localMs : Infinity
@@ -101,6 +102,21 @@ export function agendaOf(facts: WorkerFacts): Agenda {
     mayStandBy: mayClaim && !isLimited,
     isSaturated: wantsJobs && hasNoSlot && claims.held.size > 0,
   }
+}
+
+/** Returns the number of jobs that other workers have claimed before the queue had `maxRunning`, and have not entered in `usage` yet. */
+function uncountedIn(
+  { running }: Usage,
+  index: JobIndex | undefined,
+  { state, workerId }: WorkerFacts,
+  crashed: readonly string[],
+): number {
+  if (state.settings.value.maxRunning === Infinity) return 0
+  let count = 0
+  index?.forEachRunning(({ worker = '' }) => {
+    if (!(worker in running || worker.startsWith(workerId) || crashed.includes(worker))) count += 1
+  })
+  return count
 }
 
 /** Returns the local time from which a job may start, if there is a slot. */

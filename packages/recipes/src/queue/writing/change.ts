@@ -66,4 +66,6 @@ export interface ChangeContext {
   readonly recordAt: (path: string) => ReadResult | undefined
   /** Frees this much of the draft's finished jobs. */
   readonly makeRoom: (bytes: number) => Room
+  /** Returns false if the limits may have been raised, which the next pass knows. A refusal writes nothing, so no conflict would show that. */
+  readonly confirmLimits: () => boolean
 }

@@ -13,7 +13,8 @@ export class GroupRoom {
   readonly #limits: Limits
   /** What the draft has added to each group. */
   readonly #added = new Map<string, number>()
-  #smallBytes: number | undefined
+  /** What the stored jobs take of the reserve. */
+  #usedBytes: number | undefined
 
   constructor(view: GroupView, limits: Limits) {
     this.#view = view
@@ -35,11 +36,14 @@ export class GroupRoom {
     const [reserveBytes, smallBytes] = [reserve.part * maxBytes, reserve.smallPart * maxBytes]
     if (this.bytesOf(group) >= smallBytes) return false
     if (queueBytes <= maxBytes + reserveBytes) return true
-    this.#smallBytes ??= this.#view.groups
+    // A group that outgrows the small ones with this job must still count, or each would free the reserve for the next.
+    const countedBytes = 2 * smallBytes
+    if (this.bytesOf(group) + bytes >= countedBytes) return false
+    this.#usedBytes ??= this.#view.groups
       .values()
-      .reduce((sum, one) => sum + (one.bytes < smallBytes ? one.bytes : 0), 0)
+      .reduce((sum, one) => sum + (one.bytes < countedBytes ? one.bytes : 0), 0)
     const addedBytes = this.#added.values().reduce((sum, one) => sum + one, bytes)
-    return this.#smallBytes + addedBytes <= reserveBytes
+    return this.#usedBytes + addedBytes <= reserveBytes
   }
 
   onAdded(group = noGroup, bytes = 0): void {
