@@ -10,7 +10,7 @@ function follow(jobs: AsyncIterable<StoredJob>): unknown[] {
   const seen: unknown[] = []
   const loop = async (): Promise<void> => {
     for await (const { state, progress, result } of jobs)
-      seen.push([state, result ?? progress ?? []].flat().join(' '))
+      seen.push(`${state} ${(result ?? progress ?? '') as string}`.trim())
   }
   loop().then(
     () => seen.push('end'),

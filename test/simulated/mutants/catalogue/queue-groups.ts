@@ -95,6 +95,6 @@ export const queueGroupMutants: readonly Mutant[] = [
       from: 'settings.maxRunning - uncountedIn(usage, index, facts, crashed)',
       to: 'settings.maxRunning',
     },
-    limits,
+    failing('packages/recipes/test/queue/group-rules', 'a worker that has not learnt'),
   ),
 ]

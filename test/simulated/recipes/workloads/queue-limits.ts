@@ -15,8 +15,8 @@ const roundCount = 3
 const forever = { timeoutMs: Infinity }
 /** No row of crashes fails a job. */
 const retry = { attempts: 1_000, crashes: 1_000 }
-/** A job of another group starts before the last few of this backlog. */
-const backlog = { count: 7, lastCount: 2, jobMs: 100 }
+/** At most `passingCount` jobs of this backlog end while one of another group is unfinished. */
+const backlog = { count: 7, passingCount: 4, jobMs: 100 }
 
 export const recipe: Recipe = Object.assign(begin, { speedup: 25 })
 
@@ -77,6 +77,7 @@ async function operate(
     await any().add([group, group], [20])
     await run.clock.sleep(random.integer(50, 600), quiet).catch(() => undefined)
   }
+  await until(() => quiet.aborted)
   run.note('the groups that are not paused must finish')
   await until(() => unfinished.values().every((group) => model.rules.paused[group]))
   for (const group of groups) if (model.rules.paused[group]) await any().pause(group, false)
@@ -93,9 +94,10 @@ async function operate(
   while ((await any().queue.counts(forever)).running > 0) await run.clock.sleep(1_000)
   await any().add(Array<string>(backlog.count).fill(large), [backlog.jobMs])
   await any().add([small], [5])
+  const countBefore = unfinished.size - 1
   await until(() => !unfinished.values().some((group) => group === small))
   run.require(
-    unfinished.size >= backlog.lastCount,
+    countBefore - unfinished.size <= backlog.passingCount,
     `group ${small} does not starve behind ${large}`,
   )
 }
@@ -118,7 +120,7 @@ class Process {
     return new Process(scene, member, app, clock)
   }
 
-  private constructor(scene: Scene, member: Member, app: App, clock: BlockingClock) {
+  constructor(scene: Scene, member: Member, app: App, clock: BlockingClock) {
     this.#scene = scene
     this.#member = member
     this.#app = app
