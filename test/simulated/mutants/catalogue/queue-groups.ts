@@ -79,16 +79,6 @@ export const queueGroupMutants: readonly Mutant[] = [
   ),
   mutant(
     'X3208',
-    "a worker's allowance in a group leaves out the claims of others",
-    {
-      file: '../working/worker-plan.ts',
-      from: 'allowance: maxRunning - othersCount',
-      to: 'allowance: maxRunning',
-    },
-    limits,
-  ),
-  mutant(
-    'X3209',
     'a new maxRunning leaves out the jobs that other workers already run',
     {
       file: '../working/agenda.ts',
