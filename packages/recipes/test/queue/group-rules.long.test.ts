@@ -282,6 +282,7 @@ describe("one group's flood", () => {
     const queue = await queueOf(kit, { maxBytes: 64_000 })
     const { error } = await flood(queue, 'a')
     expect(String(error)).toMatch(/no room .* group a has/)
+    await expect(queue.add('x'.repeat(1_000))).rejects.toThrow('no room')
     const other = await queueOf(kit)
     const counts: number[] = []
     for (const at of range(10)) counts.push((await flood(other, `small ${at}`)).count)

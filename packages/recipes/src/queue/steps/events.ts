@@ -51,7 +51,8 @@ export function sendSignal(jobId: string, signal: Signal, what: string): Change<
       if (refusal !== undefined) return refusal
       // If a full queue refused these too, jobs that all wait for signals could never make room.
       const room = awaitsSignal(job) ? 'made' : makeRoom(draft, entry, context)
-      if (room !== 'made') return room === 'later' ? deferred : fullError(what, context)
+      if (room !== 'made')
+        return room !== 'later' && context.confirmLimits() ? fullError(what, context) : deferred
       // The job itself may have been old enough to give way.
       if (draft.job(place) === undefined) return false
       const next = {

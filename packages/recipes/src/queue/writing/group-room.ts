@@ -21,7 +21,7 @@ export class GroupRoom {
     this.#limits = limits
   }
 
-  bytesOf(group = noGroup): number {
+  bytesOf(group: string): number {
     return (this.#view.groups.get(group)?.bytes ?? 0) + (this.#added.get(group) ?? 0)
   }
 
@@ -31,7 +31,7 @@ export class GroupRoom {
   }
 
   /** `queueBytes` is what the queue would hold with this job. Children and steps can take it far beyond its limit. */
-  hasReserveFor(group: string | undefined, bytes: number, queueBytes: number): boolean {
+  hasReserveFor(group: string, bytes: number, queueBytes: number): boolean {
     const { maxBytes } = this.#limits
     const [reserveBytes, smallBytes] = [reserve.part * maxBytes, reserve.smallPart * maxBytes]
     if (this.bytesOf(group) >= smallBytes) return false
