@@ -42,7 +42,11 @@ describe('a queue refuses', () => {
       [() => queue.add(1, bad({ group: 7 })), 'BAD_OPTION', /group .*expected a string/],
       [() => queue.add(1, { group: '' }), 'BAD_OPTION', /group .*at least one character/],
       [() => queue.add(1, { group: 'x'.repeat(201) }), 'LIMIT_EXCEEDED', /group has 201 bytes/],
-      [() => app.queue('r', { perGroup: {} }), 'BAD_OPTION', /perGroup .*maxRunning, rate or maxBytes/],
+      [
+        () => app.queue('r', { perGroup: {} }),
+        'BAD_OPTION',
+        /perGroup .*maxRunning, rate or maxBytes/,
+      ],
       [() => app.queue('r', bad({ perGroup: 2 })), 'BAD_OPTION', /perGroup is 2/],
       [() => app.queue('r', { perGroup: { maxRunning: 0 } }), 'BAD_OPTION', /p.maxRunning is 0/],
       [() => app.queue('r', bad({ perGroup: { concurrency: 1 } })), 'BAD_OPTION', /p.maxRunning/],

@@ -11,17 +11,28 @@ export type StoredAsIs =
   | void
   | Date
   | Uint8Array
-  | { readonly [Symbol.toStringTag]: `Temporal.${string}` }
+  | {
+      /** Marks the values of `Temporal`. */
+      readonly [Symbol.toStringTag]: `Temporal.${string}`
+    }
 
-/** The values that are refused, because their content would be lost. The last two are a `Response` and a `URL`. */
+/** The values that are refused, because their content would be lost. */
 export type NeverStored =
   | symbol
   | ReadonlyMap<unknown, unknown>
   | ReadonlySet<unknown>
   | RegExp
   | PromiseLike<unknown>
-  | { readonly bodyUsed: boolean }
-  | { readonly href: string; readonly searchParams: object }
+  | {
+      /** Marks a `Response`. */
+      readonly bodyUsed: boolean
+    }
+  | {
+      /** Marks a `URL`. */
+      readonly href: string
+      /** Tells that from a link of your own. */
+      readonly searchParams: object
+    }
 
 /** True for an array of a fixed length, or with a fixed first or last element. */
 export type IsTuple<T extends readonly unknown[]> = number extends T['length']
@@ -37,7 +48,10 @@ export type Stored<T> = unknown extends T
     ? T
     : T extends ArrayBuffer
       ? Uint8Array
-      : T extends { toJSON(): infer Json }
+      : T extends {
+            /** Returns what is stored instead. */
+            toJSON(): infer Json
+          }
         ? Stored<Json>
         : T extends readonly unknown[]
           ? IsTuple<T> extends true
@@ -60,7 +74,13 @@ export type RefusedPartOf<T, Depth extends unknown[] = []> = unknown extends T
   ? never
   : T extends NeverStored
     ? T
-    : T extends StoredAsIs | ArrayBuffer | { toJSON(): unknown }
+    : T extends
+          | StoredAsIs
+          | ArrayBuffer
+          | {
+              /** Returns what is stored instead. */
+              toJSON(): unknown
+            }
       ? never
       : T extends CallableFunction
         ? Depth extends []
@@ -75,6 +95,7 @@ export type RefusedPartOf<T, Depth extends unknown[] = []> = unknown extends T
  * But the compiler takes an undecided index for its branch that is not `any`, and `any` selects the index signature.
  */
 export type IfKnown<T, Known, Otherwise> = {
+  /** The branch for a `T` that is not known. */
   otherwise: Otherwise
   [known: number]: Known
   // oxlint-disable-next-line typescript/no-explicit-any -- No other type has that effect.
@@ -83,7 +104,10 @@ export type IfKnown<T, Known, Otherwise> = {
 /** `unknown`, unless a `T` is known to be refused. Then it is a type that no function has, and that names the part. */
 export type Storable<T> = IfKnown<
   RefusedPartOf<T>,
-  { readonly 'its result has a part that cannot be stored': RefusedPartOf<T> },
+  {
+    /** The compiler shows this name in its error. */
+    readonly 'its result has a part that cannot be stored': RefusedPartOf<T>
+  },
   unknown
 >
 
