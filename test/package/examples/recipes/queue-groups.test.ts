@@ -43,7 +43,7 @@ test("a group's own limits replace perGroup, until they are deleted", async () =
 
   await sync.setLimits({ maxRunning: 4, rate: { limit: 50, windowMs: 1_000 } }, { group: 'acme' })
   expect(await runningAfter(500)).toBe(4)
-  await sync.setLimits(false, { group: 'acme' }) // perGroup holds again
+  await sync.setLimits(false, { group: 'acme' })
   expect(await runningAfter(1_000)).toBe(2)
   await sync.setLimits({ maxRunning: Infinity }, { group: 'acme' })
   expect(await runningAfter(200)).toBe(10)
@@ -60,6 +60,8 @@ test('one group is paused, counted and cleared, and a missing name selects nothi
   await sync.pause({ group: 'acme' })
   await sync.addAll(['acme', 'acme', 'other'].map((group) => ({ data: 0, group })))
   await kit.advance(500)
+
+  await sync.pause({ group: 'acme' })
   const { waiting, limits } = await sync.counts({ group: 'acme' })
   await sync.clear({ state: 'waiting', group: 'acme' })
   await sync.resume({ group: 'acme' })
