@@ -4,12 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { queryAt } from '../../../test/support/postgres/postgres-server.ts'
 import { startScript } from '../../processes.ts'
 import type { CompareOptions } from '../options.ts'
-import { startConclave } from '../queue/compare-queues.ts'
+import { startConclave, startReleased } from '../queue/compare-queues.ts'
 import { askBoth, rateOf, type QueueProcess, type QueueSystem } from '../queue/queue-lines.ts'
 import type { QueueRequest } from '../queue/queue-process.ts'
 import { describeMachine } from '../report/machine.ts'
 import type { Comparison, Row } from '../report/rows.ts'
 import { headOf, textOf } from '../report/table.ts'
+import { releasedName } from '../systems/last-release.ts'
 
 type Endings = (() => Promise<unknown>)[]
 
@@ -88,7 +89,7 @@ async function drain({ system, hasGroups, prepare }: Contender, line: GroupLine)
 
 /** Measures the lines, with the columns by turns. Calls `onLine` with all results so far, because a later line may fail. */
 export async function compareGroups(
-  { names, rounds, warmUpSeconds, without }: CompareOptions,
+  { names, rounds, warmUpSeconds, without, released }: CompareOptions,
   onLine: (results: Comparison) => void,
 ): Promise<void> {
   const endings: Endings = []
@@ -96,6 +97,10 @@ export async function compareGroups(
     const { database, ...system } = await startConclave(endings)
     const own = [true, false].map((hasGroups): Contender => ({ system, hasGroups }))
     const columns = new Map(own.map((one) => [one.hasGroups ? 'Conclave' : 'without groups', one]))
+    if (released) {
+      own.push({ system: await startReleased(endings), hasGroups: true })
+      columns.set(releasedName, own.at(-1) as Contender)
+    }
     if (!without.includes('pg-boss')) columns.set('pg-boss', await startPgBoss(database, endings))
     for (const untilMs = performance.now() + 1_000 * warmUpSeconds; performance.now() < untilMs;)
       for (const one of own) await drain(one, { ...(groupLines[2] as GroupLine), groupCount: 100 })

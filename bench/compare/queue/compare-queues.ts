@@ -7,6 +7,7 @@ import type { CompareOptions } from '../options.ts'
 import { describeMachine } from '../report/machine.ts'
 import type { Comparison, Row } from '../report/rows.ts'
 import { headOf, textOf } from '../report/table.ts'
+import { releasedLaunch, releasedName } from '../systems/last-release.ts'
 import { startPair } from '../systems/pair.ts'
 import { startDurableRedis } from '../systems/redis.ts'
 import {
@@ -28,6 +29,7 @@ let queueCount = 0
 export async function startConclave<Request = QueueRequest>(
   endings: Endings,
   folder = 'queue',
+  launch: typeof releasedLaunch = benchLaunch,
 ): Promise<QueueSystem<Request> & { database: string }> {
   let database = ''
   const joining = (options: ReplicaOptions): Request | QueueRequest<ReplicaOptions> => {
@@ -35,11 +37,17 @@ export async function startConclave<Request = QueueRequest>(
     return { type: 'connect', options }
   }
   const pair = await startPair(
-    await benchLaunch(`compare/${folder}/conclave-process.ts`),
+    await launch(`compare/${folder}/conclave-process.ts`),
     joining,
     endings,
   )
   return { ...queueSystemOf<Request>(pair), database }
+}
+
+/** Starts the same with the last release, on a PostgreSQL of its own. */
+export async function startReleased(endings: Endings): Promise<QueueSystem> {
+  const system = await startConclave(endings, 'queue', releasedLaunch)
+  return { ...system, about: `Conclave ${releasedName} likewise` }
 }
 
 export function queueSystemOf<Request = QueueRequest>(
@@ -75,12 +83,13 @@ export async function startBullMq<Request = QueueRequest>(
 }
 
 async function withSystems(
-  without: readonly string[],
+  { without, released }: CompareOptions,
   use: (systems: Systems) => Promise<void>,
 ): Promise<void> {
   const endings: Endings = []
   try {
     const systems = new Map<string, QueueSystem>([['Conclave', await startConclave(endings)]])
+    if (released) systems.set(releasedName, await startReleased(endings))
     if (!without.includes('BullMQ, Redis')) systems.set('BullMQ, Redis', await startBullMq(endings))
     await use(systems)
   } finally {
@@ -105,7 +114,7 @@ export async function compareQueues(
   options: CompareOptions,
   onLine: (results: Comparison) => void,
 ): Promise<void> {
-  const { names, rounds, seconds, warmUpSeconds, without } = options
+  const { names, rounds, seconds, warmUpSeconds } = options
   const lines = queueLines.filter(({ name }) => names.includes(name))
   const rows: Row[] = []
   /** `inRound` provides the systems of one round. */
@@ -136,7 +145,7 @@ export async function compareQueues(
 
   const warm = lines.filter(({ leavesJobs }) => leavesJobs !== true)
   if (warm.length > 0) {
-    await withSystems(without, async (systems) => {
+    await withSystems(options, async (systems) => {
       // The code of a commit is compiled only after thousands of them, and large batches make few.
       for (const system of systems.values())
         for (const callerCount of [1, concurrency])
@@ -145,5 +154,5 @@ export async function compareQueues(
     })
   }
   for (const line of lines)
-    if (line.leavesJobs === true) await measureLine(line, (use) => withSystems(without, use))
+    if (line.leavesJobs === true) await measureLine(line, (use) => withSystems(options, use))
 }

@@ -4,12 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { queryAt } from '../../../test/support/postgres/postgres-server.ts'
 import { startScript } from '../../processes.ts'
 import type { CompareOptions } from '../options.ts'
-import { startConclave } from '../queue/compare-queues.ts'
+import { startConclave, startReleased } from '../queue/compare-queues.ts'
 import { askBoth, rateOf, type QueueProcess, type QueueSystem } from '../queue/queue-lines.ts'
 import type { QueueRequest } from '../queue/queue-process.ts'
 import { describeMachine } from '../report/machine.ts'
 import type { Comparison, Row } from '../report/rows.ts'
 import { headOf, textOf } from '../report/table.ts'
+import { releasedName } from '../systems/last-release.ts'
 
 type Endings = (() => Promise<unknown>)[]
 
@@ -71,13 +72,14 @@ async function drain(system: Contender, { jobCount, slots }: typeof warmUpLine):
 
 /** Measures the lines, with the systems by turns. Calls `onLine` with all results so far, because a later line may fail. */
 export async function compareSteps(
-  { names, rounds, warmUpSeconds, without }: CompareOptions,
+  { names, rounds, warmUpSeconds, without, released }: CompareOptions,
   onLine: (results: Comparison) => void,
 ): Promise<void> {
   const endings: Endings = []
   try {
     const conclave = await startConclave(endings)
     const columns = new Map<string, Contender>([['Conclave', conclave]])
+    if (released) columns.set(releasedName, await startReleased(endings))
     if (!without.includes('DBOS')) columns.set('DBOS', await startDbos(conclave.database, endings))
     for (const one of columns.values())
       for (const untilMs = performance.now() + 1_000 * warmUpSeconds; performance.now() < untilMs;)
