@@ -4,6 +4,7 @@ import { ensemble } from '@conclave/testing'
 import { expect, test, vi } from 'vitest'
 import { openQueue } from '../../src/queue/calls/open-queue.ts'
 import { countDoneJobs } from '../../src/queue/reading/inspection.ts'
+import { selectionOf } from '../../src/queue/reading/selection.ts'
 import { memberOf } from '../members-of.ts'
 import { createInFormat1, layout, numbered, range } from './helpers.ts'
 
@@ -157,6 +158,15 @@ test('clear takes the age of a finished job from its end, and that of another fr
   expect(await queue.clear({ state: 'done', olderThanMs: 5_000 })).toBe(1)
   expect(await queue.clear({ state: 'delayed', olderThanMs: 5_000 })).toBe(1)
   expect((await queue.list()).jobs.map(({ id }) => id)).toEqual(['8000', 'young'])
+})
+
+test('a job that grows old enough during a clear stays', () => {
+  const isSelected = selectionOf({ state: 'failed', olderThanMs: 5_000 })
+  const failedAt = (endedMs: number) => ({ at: 0, size: 0, state: 'failed', endedMs }) as const
+
+  expect(isSelected(failedAt(5_000), 0, 10_000)).toBe(true)
+  expect(isSelected(failedAt(5_000), 0, 20_000)).toBe(true)
+  expect(isSelected(failedAt(5_001), 0, 20_000)).toBe(false)
 })
 
 test('the receipts count the jobs that are done, and neither failed nor removed ones', async () => {

@@ -23,11 +23,14 @@ export function selectionOf({ state, error, group, olderThanMs = 0 }: SelectionO
   if (error !== undefined && !isErrorGroupId(error))
     throw badOption('error', error, 'expected the id of a group that errors() has returned')
   const hasError = error === undefined ? undefined : inErrorGroup(error)
+  // Ages count at the first look. Otherwise a slow `clear` would take jobs that have grown old enough meanwhile.
+  let latestMs = minAgeMs === 0 ? Infinity : undefined
   return (job, createdMs, nowMs) => {
+    latestMs ??= nowMs - minAgeMs
     if (group !== undefined && job.group !== group) return false
     const found = stateOf(job, createdMs, nowMs)
     if (found === undefined || found !== (wanted ?? found)) return false
     const sinceMs = (isFinished(job) ? job.endedMs : job.addedMs) ?? createdMs
-    return (minAgeMs === 0 || nowMs - sinceMs >= minAgeMs) && (hasError?.(job, found) ?? true)
+    return sinceMs <= latestMs && (hasError?.(job, found) ?? true)
   }
 }
