@@ -8,6 +8,7 @@
  * swapped row ends with the transaction that has written it, and a row that still has that `xmin` is not inherited.
  */
 import type { PostgresTable } from '../url/postgres-options.ts'
+import { deltaFrom } from './postgres-deltas.ts'
 
 export type Statements = Readonly<
   Record<
@@ -17,6 +18,7 @@ export type Statements = Readonly<
     | 'blockers'
     | 'endBackend'
     | 'get'
+    | 'getVersioned'
     | 'getAll'
     | 'put'
     | 'putAll'
@@ -106,7 +108,8 @@ export function statementsFor(place: PostgresTable): Statements {
         AND n.refclassid = 'pg_namespace'::regclass AND n.refobjid = to_regnamespace('"${schema}"')))
       ORDER BY pubname`,
     ...onBackends(name),
-    get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
+    get: `SELECT encode(bytes, 'base64') AS bytes FROM ${name} WHERE ${atKey}`,
+    getVersioned: `SELECT ${deltaFrom('$3::bytea')} AS delta, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
     getAll: `SELECT key, encode(bytes, 'base64') AS bytes FROM ${name} WHERE prefix = $1 AND key = ANY ($2)`,
     put: `${insert('$3')} UPDATE SET id = $3, origin = excluded.origin, bytes = $4 ${written}`,
     putAll: `INSERT INTO ${name} (prefix, key, id, origin, bytes)

@@ -34,6 +34,24 @@ describe.each([
   for (const [name, check] of Object.entries(objectStoreContract))
     test(name, () => check(objectStoreAt(newTable()[0])))
 
+  test('returns the right head, whatever it has read before', async () => {
+    const [url] = newTable()
+    const [writer, reader] = [objectStoreAt(url), objectStoreAt(url)]
+    const heads = [0, 1, 47, 48, 49, 96, 1_000, 49, 48, 47, 0, 1_000].flatMap((length) =>
+      [-1, 0, 47, 48, length - 1, -1].map((changed) =>
+        Buffer.from(Array.from({ length }, (_, at) => (at === changed ? 0xff : at % 48))),
+      ),
+    )
+    let version: string | null = null
+
+    for (const head of heads) {
+      version = await writer.swap('head', head, version)
+      const found = await reader.getVersioned('head')
+      expect(found).toEqual({ bytes: head, version })
+      found?.bytes.fill(1)
+    }
+  })
+
   test('is created by racing writers, of which one wins', async () => {
     const [url] = newTable()
     const versions = await Promise.all(

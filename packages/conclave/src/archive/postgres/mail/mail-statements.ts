@@ -18,7 +18,7 @@ const commitAtOnce = `set_config('synchronous_commit', 'off', true)`
 
 export class MailStatements {
   readonly place: PostgresTable
-  /** `$1` is the recipient, and `$2` and `$3` are the cursor. `is_superseded` tells that the table `preferred` has appeared. */
+  /** `$1` is the recipient, and `$2` and `$3` are the cursor. `snapshot` is null once the table `preferred` has appeared. */
   readonly take: NamedStatement
   /** Deletes the letters between the cursors `$2`, `$3` and `$4`, `$5`, and measures the table. */
   readonly discard: string
@@ -34,8 +34,9 @@ export class MailStatements {
     this.place = place
     this.#name = name
     this.#suffix = isPreferred ? '' : '_apart'
-    const text = `SELECT txid_current_snapshot() AS snapshot, string_agg(encode(bytes, 'base64'), ' ' ORDER BY tx) AS letters,
-        ${isPreferred ? 'false' : `to_regclass('${sqlNameOf(preferred)}') IS NOT NULL`} AS is_superseded
+    const isCurrent = isPreferred ? 'true' : `to_regclass('${sqlNameOf(preferred)}') IS NULL`
+    const text = `SELECT CASE WHEN ${isCurrent} THEN txid_current_snapshot() END AS snapshot,
+        string_agg(encode(bytes, 'base64'), ' ' ORDER BY tx) AS letters
       FROM ${unreadIn(name, 'txid_snapshot_xmax(txid_current_snapshot())')}`
     this.take = { name: `conclave_take${this.#suffix}`, text }
     this.discard = `WITH deleted AS (DELETE FROM ${name}

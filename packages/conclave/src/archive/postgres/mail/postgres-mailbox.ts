@@ -77,9 +77,9 @@ export class PostgresMailbox implements Mailbox {
     await this.#upkeep.maybeTidy(call, table, cursor)
     await this.#lanes.maybeListen(call, this.#name, this.#onRing)
     const [row] = await call.query(table.statements.take, [this.#name, ...cursor])
-    const [, xmax = '0', running = ''] = row?.['snapshot']?.split(':') ?? []
+    const [, xmax, running = ''] = row?.['snapshot']?.split(':') ?? []
     // A cursor is valid in every table, so the next read finds the first letters of the other one.
-    if (row?.['is_superseded'] === 't') this.#table.forget()
+    if (xmax === undefined) this.#table.forget()
     else this.#cursor = [xmax, `{${running}}`]
     const letters = row?.['letters']?.split(' ').map((one) => Buffer.from(one, 'base64')) ?? []
     this.#upkeep.count(letters)
