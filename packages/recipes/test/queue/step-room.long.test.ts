@@ -10,15 +10,17 @@ import { none, numbered, range } from './helpers.ts'
 
 const dayMs = 86_400_000
 
-/** Refuses changes for lack of memory, until the returned function is called. */
-function fillMemory(isRefused: (change: Change) => boolean): () => void {
+const noMemory = new CoordinationError('LIMIT_EXCEEDED', 'full', { limit: 'memory' })
+
+/** Refuses changes, until the returned function is called. */
+function fillMemory(isRefused: (change: Change) => boolean, error = noMemory): () => void {
   // oxlint-disable-next-line typescript/unbound-method
   const { submit } = QueueLink.prototype
   const refusing = vi.spyOn(QueueLink.prototype, 'submit')
   onTestFinished(() => refusing.mockRestore())
   refusing.mockImplementation(function (this: QueueLink, what, change, ...rest) {
     if (!isRefused(change)) return submit.call(this, what, change, ...rest)
-    return Promise.reject(new CoordinationError('LIMIT_EXCEEDED', 'full', { limit: 'memory' }))
+    return Promise.reject(error)
   })
   return () => refusing.mockRestore()
 }
@@ -86,8 +88,12 @@ test('once the leader refuses steps as backlog, only the oldest jobs go on, and 
 })
 
 /** The job `holder` waits for a signal, and its end frees the memory that the results of two others need. */
-async function withUnsavedResults(group: TestEnsemble, limits?: QueueLimits) {
-  const { app } = await memberOf(group)
+async function withUnsavedResults(
+  group: TestEnsemble,
+  limits?: QueueLimits,
+  error?: CoordinationError,
+) {
+  const { app, errors } = await memberOf(group)
   const queue = app.queue<number>('q', limits)
   const seen = { steps: [] as number[], runningCount: 0, mostRunning: 0 }
   await queue.add(-1, { id: 'holder', group: 'acme' })
@@ -100,10 +106,10 @@ async function withUnsavedResults(group: TestEnsemble, limits?: QueueLimits) {
   }
   const work = queue.work(run, { concurrency: 2 })
   await group.advance(500)
-  const free = fillMemory(({ bytes }) => bytes > 50_000)
+  const free = fillMemory(({ bytes }) => bytes > 50_000, error)
   await queue.addAll(range(2).map((data) => ({ data, group: 'acme' })))
   await group.advance(300_000)
-  return { queue, seen, work }
+  return { app, errors, queue, seen, work, free, run }
 }
 
 test('results wait for memory without their slots, and no step runs twice', async () => {
@@ -117,28 +123,74 @@ test('results wait for memory without their slots, and no step runs twice', asyn
   expect(await queue.counts()).toMatchObject(none)
 })
 
-test.each([{ maxRunning: 2 }, { perGroup: { maxRunning: 2 } }])(
-  'results that fill %j are given up only for a job that waits, and the queue drains',
+test.each([{ maxRunning: 1 }, { perGroup: { maxRunning: 1 } }])(
+  'results that wait take no place under %j, and their jobs continue within it',
   async (limits) => {
     await using group = await ensemble({ peers: 1 })
     const { queue, seen } = await withUnsavedResults(group, limits)
-    expect(seen.steps).toEqual([0, 1])
 
     await queue.signal('holder', 'go')
     await group.advance(60_000)
 
+    expect(seen).toMatchObject({ steps: [0, 1], mostRunning: 1 })
     expect(await queue.counts()).toMatchObject(none)
   },
 )
 
-test('a result that waits for memory lets its job be removed, and its worker stop', async () => {
+test('results wait for a quota too, and onError is told', async () => {
   await using group = await ensemble({ peers: 1 })
-  const { queue, work } = await withUnsavedResults(group)
-  const [first] = (await queue.list({ state: 'running' })).jobs
+  const error = new CoordinationError('QUOTA_EXCEEDED', 'full')
+  const { queue, seen, errors } = await withUnsavedResults(group, undefined, error)
 
-  await queue.remove(first?.id as string)
-  await Promise.all([work.stop(), group.advance(40_000)])
+  await queue.signal('holder', 'go')
+  await group.advance(20_000)
 
-  const { running, waiting, delayed } = await queue.counts()
-  expect([running, waiting + delayed]).toEqual([0, 2])
+  expect([seen.steps, await queue.counts()]).toMatchObject([[0, 1], none])
+  expect(String(errors[0])).toContain('wait until they can save their steps')
+})
+
+test('a worker that stops keeps its results until they are saved', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { queue, seen, work, free, run } = await withUnsavedResults(group)
+
+  const stopped = work.stop()
+  await group.advance(300_000)
+  free()
+  await Promise.all([stopped, group.advance(2_000)])
+  queue.work(run)
+  await group.advance(10_000)
+
+  expect([seen.steps, await queue.counts()]).toMatchObject([[0, 1], { ...none, delayed: 1 }])
+})
+
+test('results that wait for memory let their app close', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await withUnsavedResults(group)
+  let isClosed = false
+
+  void app.close().then(() => (isClosed = true))
+  await group.advance(90_000)
+
+  expect(isClosed).toBe(true)
+})
+
+test('a job whose result waits keeps its slot while another of its steps runs', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [queue, seen] = [(await memberOf(group)).app.queue<number>('q'), [] as string[]]
+  const slow = async (data: number): Promise<void> => {
+    seen.push(`begin ${data}`)
+    await group.clock.sleep(5_000)
+    seen.push(`end ${data}`)
+  }
+  await queue.addAll(numbered(2))
+  fillMemory(({ bytes }) => bytes > 50_000)
+  queue.work(
+    ({ step, data }) =>
+      data === 0
+        ? Promise.all([step('large', () => 'x'.repeat(50_000)), step('slow', () => slow(0))])
+        : slow(1),
+    { concurrency: 1 },
+  )
+  await group.advance(20_000)
+  expect(seen).toEqual(['begin 0', 'end 0', 'begin 1', 'end 1'])
 })

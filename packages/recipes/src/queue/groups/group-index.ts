@@ -30,6 +30,9 @@ export interface Startable {
   readonly jobs: readonly Job[]
 }
 
+/** Returns true for a claimed job of a batch that runs no more, and so does not count against its group's limit. */
+export type IsSlotless = (batch: string, job: Job) => boolean
+
 /** A batch in the index. */
 export interface Sliced {
   readonly batch: JobBatch
@@ -94,6 +97,7 @@ export class GroupIndex {
   readonly ungrouped: Rival = { priority: 0, runningCount: 0, turn: 0, isBrief: false }
   readonly rules: RulesCopy
   readonly #times: Times
+  readonly #isSlotless: IsSlotless
   readonly #groups = new TransientMap<string, Group>()
   readonly #own = new Heap<Group>(goesBefore, inItems)
   readonly #foreign = new Heap<Group>(goesBefore, inItems)
@@ -106,7 +110,8 @@ export class GroupIndex {
   #isOwn: (lane: number) => boolean = () => true
   #turnCount = 0
 
-  constructor(times: Times, rules = new RulesCopy()) {
+  constructor(times: Times, rules = new RulesCopy(), isSlotless: IsSlotless = () => false) {
+    this.#isSlotless = isSlotless
     this.rules = rules
     this.#times = times
   }
@@ -188,7 +193,7 @@ export class GroupIndex {
 
   /** Notes the state of a batch, and those of its jobs with a group that may start. */
   set(holder: Sliced, ready: readonly Job[] | undefined, localMs: number): void {
-    const tallies = talliesOf(holder.batch.jobs, ready)
+    const tallies = talliesOf(holder.batch, ready, this.#isSlotless)
     if (tallies === undefined && holder.slices === undefined) return
     const slices = (holder.slices ??= new Map<string, Slice>())
     for (const [name, slice] of slices) {
@@ -395,8 +400,9 @@ function isSaturated(group: Group): boolean {
 
 /** Sorts the claimed and the ready jobs of a batch by their groups. Returns `undefined` if none has one. */
 function talliesOf(
-  jobs: readonly Job[],
+  { name, jobs }: JobBatch,
   ready: readonly Job[] | undefined,
+  isSlotless: IsSlotless,
 ): Map<string, Tally> | undefined {
   // The jobs of a batch all have a group, or none has.
   if (jobs[0]?.group === undefined) return undefined
@@ -407,7 +413,8 @@ function talliesOf(
       tallies.set(group, (tally = { ready: [], quarantined: undefined, runningCount: 0 }))
     return tally
   }
-  for (const job of jobs) if (isClaimed(job)) tallyOf(job).runningCount += 1
+  for (const job of jobs)
+    if (isClaimed(job)) tallyOf(job).runningCount += Number(!isSlotless(name, job))
   for (const job of ready ?? []) {
     if (isQuarantined(job)) tallyOf(job).quarantined ??= job
     else tallyOf(job).ready.push(job)

@@ -45,7 +45,7 @@ export class Run {
   ) {
     this.host = host
     this.owner = owner
-    this.log = new AttemptLog(host, owner.claim, () => this.calls.decided)
+    this.log = new AttemptLog(host, owner.claim, () => this.calls)
     this.parked = new ParkedCalls(host, this.log, () => this.calls, onSaved)
     this.calls = new StepCalls(host.owner.state.timers, owner, this.parked)
   }

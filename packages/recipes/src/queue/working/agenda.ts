@@ -18,8 +18,6 @@ export interface WorkerFacts {
   readonly state: QueueState
   readonly rules: WorkerRules
   readonly claims: Claims
-  /** The number of claims that have lent their slots. */
-  readonly lentCount: number
   readonly workerId: string
   readonly workerSession: WorkerSession | undefined
   readonly mayClaim: boolean
@@ -63,10 +61,12 @@ export function agendaOf(facts: WorkerFacts): Agenda {
   // The index does not have a returned job yet, so the next claim would overtake it.
   const mayClaim = facts.mayClaim && index !== undefined && !claims.hasReturned
   const slotCount =
-    rules.concurrency - claims.held.size + claims.standby.waiting.size + facts.lentCount
+    rules.concurrency - claims.held.size + claims.standby.waiting.size + claims.slotless.size
   const isLimited = isThrottled(settings)
   const maxRunning = settings.maxRunning - uncountedIn(usage, index, facts, crashed)
-  const roomUnder = (rate: QueueRate | false): number => roomOf(usage, { maxRunning, rate }, nowMs)
+  const slotlessCount = slotlessIn(usage, claims)
+  const roomUnder = (rate: QueueRate | false): number =>
+    roomOf(usage, { maxRunning: maxRunning + slotlessCount, rate }, nowMs)
   const free = isLimited ? Math.min(slotCount, roomUnder(settings.rate)) : slotCount
   const mayPrefetch = !isLimited && groupRateOf(settings.perGroup) === false
   const total = mayClaim ? free + (mayPrefetch ? claims.prefetchCount : 0) : 0
@@ -117,6 +117,12 @@ function uncountedIn(
     if (!(worker in running || worker.startsWith(workerId) || crashed.includes(worker))) count += 1
   })
   return count
+}
+
+/** Returns the number of this worker's claims that `usage` counts, although they run no more. Other workers go by `usage`. */
+function slotlessIn({ running }: Usage, { slotless }: Claims): number {
+  if (slotless.size === 0) return 0
+  return [...slotless].filter(({ workerSession }) => workerSession.name in running).length
 }
 
 /** Returns the local time from which a job may start, if there is a slot. */

@@ -12,7 +12,13 @@ import { visit } from '../../support/visit.ts'
 import { jobAt, type Job, type JobBatch, type JobRecord } from '../format/job-batch.ts'
 import { laneOf } from '../format/lanes.ts'
 import { parsePlace } from '../format/layout.ts'
-import { GroupIndex, type Sliced, type Startable, type Times } from '../groups/group-index.ts'
+import {
+  GroupIndex,
+  type IsSlotless,
+  type Sliced,
+  type Startable,
+  type Times,
+} from '../groups/group-index.ts'
 import { isQuarantined } from '../life/attempts.ts'
 import { dueMsOf, isClaimable, isClaimed, isDelayed, isFinished } from '../life/phase.ts'
 import type { RulesCopy } from '../reading/group-rules.ts'
@@ -33,6 +39,8 @@ export interface IndexOwner {
   readonly onClaimer: (worker: string) => void
   /** The rules of the groups, read before the batches. */
   readonly rules?: RulesCopy
+  /** `refresh` notes a change. */
+  readonly isSlotless?: IsSlotless
 }
 
 /** A batch, with the values that it is ordered by. */
@@ -83,7 +91,7 @@ export class JobIndex {
   constructor(times: Times, batches: JobBatch[], owner: IndexOwner) {
     this.#owner = owner
     this.#times = times
-    this.groups = new GroupIndex(times, owner.rules)
+    this.groups = new GroupIndex(times, owner.rules, owner.isSlotless)
     batches.sort((a, b) => a.czxid - b.czxid || (a.name < b.name ? -1 : 1))
     for (const batch of batches) this.onWatched(batch.name, batch)
   }
@@ -152,7 +160,7 @@ export class JobIndex {
     return this.#owner.mayRun(batch, job)
   }
 
-  /** Asks `mayRun` again for the jobs of a batch. */
+  /** Asks the owner again for the jobs of a batch. */
   refresh(name: string): void {
     const entry = this.#entries.get(name)
     if (entry !== undefined) this.#reorder(entry)
