@@ -9,11 +9,9 @@ import type { PostgresTable } from '../url/postgres-options.ts'
 import { sqlName, sqlNameOf } from './postgres-statements.ts'
 
 const trigger = 'commit_order'
-/** The installation waits for the transactions that have added jobs, and new adds wait for it. */
-const lockTimeout = '250ms'
 
 export interface CommitOrderStatements {
-  /** Returns whether the trigger works, and whether the role can install it. */
+  /** A condition: the trigger works. */
   readonly check: string
   readonly install: string
   /** The same in PL/pgSQL, for the statement that creates the table. */
@@ -40,12 +38,10 @@ export function commitOrderOf(place: PostgresTable): CommitOrderStatements {
       EXECUTE 'CREATE CONSTRAINT TRIGGER ${trigger} AFTER INSERT ON ${name} INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION ' || ${fullName} || '()';
     END IF;`
   return {
-    check: `SELECT pg_has_role(relowner, 'USAGE') AS is_owner, EXISTS (SELECT FROM pg_trigger JOIN pg_proc f ON f.oid = tgfoid
-        WHERE tgrelid = c.oid AND tgname = '${trigger}' AND tgenabled IN ('O', 'A') AND ${mayNumber('proowner', 'tgrelid')}) AS is_ordered
-      FROM pg_class c WHERE oid = '${name}'::regclass`,
+    check: `EXISTS (SELECT FROM pg_trigger JOIN pg_proc f ON f.oid = tgfoid WHERE tgrelid = '${name}'::regclass
+      AND tgname = '${trigger}' AND tgenabled IN ('O', 'A') AND ${mayNumber('proowner', 'tgrelid')})`,
     install: `DO $$ DECLARE routine text := '${besideName}'; BEGIN
-      PERFORM set_config('lock_timeout', '${lockTimeout}', true);
-      LOCK TABLE ${name} IN SHARE ROW EXCLUSIVE MODE;
+      ${lockAgainstAdds(place)}
       IF to_regproc(routine) IS NULL THEN
         IF to_regnamespace('${ownSchema}') IS NULL AND has_database_privilege(current_database(), 'CREATE') THEN CREATE SCHEMA ${ownSchema}; END IF;
         IF has_schema_privilege(to_regnamespace('${ownSchema}'), 'CREATE') THEN routine := '${ownSchema}.${routine}'; END IF;
@@ -55,4 +51,9 @@ export function commitOrderOf(place: PostgresTable): CommitOrderStatements {
     END $$`,
     beside: installAs(`'${besideName}'`),
   }
+}
+
+/** Returns PL/pgSQL that waits briefly for the transactions that have added jobs. New adds wait for it, but no reader does. */
+export function lockAgainstAdds(place: PostgresTable): string {
+  return `PERFORM set_config('lock_timeout', '250ms', true); LOCK TABLE ${sqlNameOf(place)} IN SHARE ROW EXCLUSIVE MODE;`
 }

@@ -26,6 +26,7 @@ export function outboxCreationOf(place: PostgresTable, isServiceNew = false): Cr
       prefix text COLLATE "C" NOT NULL, app bytea NOT NULL, queue bytea NOT NULL, id bytea NOT NULL,
       options bytea NOT NULL, data bytea NOT NULL) WITH ${withoutTruncation};
     CREATE INDEX ON ${name} (prefix, app, queue, seq);
+    CREATE INDEX ON ${name} (id);
     EXECUTE 'GRANT SELECT ON SEQUENCE ' || pg_get_serial_sequence('${name}', 'seq') || ' TO PUBLIC'; ${isServiceNew ? commitOrderOf(place).beside : ''}
   END $$`
   return { place, statement }

@@ -79,7 +79,7 @@ export interface OutboxTable {
   listForeign(labels: Labels, limit: number, signal: AbortSignal): Promise<ForeignRow[]>
   /** Deletes the rows with these tokens, foreign or not. */
   delete(tokens: readonly string[], signal: AbortSignal): Promise<void>
-  /** Makes the table keep its rows in the order of their commits, unless it does. Rejects if that is not possible. */
+  /** Gives an older table the order of commits and the index of ids. Rejects if that is not possible. */
   upgrade(signal: AbortSignal): Promise<void>
   close(): void
 }

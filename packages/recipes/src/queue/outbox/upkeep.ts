@@ -18,7 +18,7 @@ export const upkeepTasks: ReadonlyMap<string, UpkeepTask> = new Map<string, Upke
     'outbox keys',
     async (store, _, signal) => store.publish((await store.survey(signal)).origin, signal),
   ],
-  ['outbox order', async (store, _, signal) => (await store.table()).upgrade(signal)],
+  ['outbox upgrade', async (store, _, signal) => (await store.table()).upgrade(signal)],
   ['outbox rows of another service', refuseForeignRows],
 ])
 

@@ -9,23 +9,29 @@ import {
   type OutboxTable,
   type Survey,
 } from '@conclave/recipes'
+import { machineClock } from '@conclave/runtime'
 import { loadSdk } from '../../sdk/load-sdk.ts'
-import { commitOrderOf } from '../postgres-commit-order.ts'
 import { createTable, queryOrCreate, refusePublished } from '../postgres-creation.ts'
 import { codeOf, postgresFailure } from '../postgres-errors.ts'
 import { PostgresHosts } from '../postgres-hosts.ts'
 import { PostgresLane } from '../postgres-lane.ts'
 import { PostgresPasswords } from '../postgres-passwords.ts'
 import type { Driver, Row } from '../postgres-session.ts'
-import { sqlName, sqlNameOf, stopTruncation } from '../postgres-statements.ts'
+import { sqlName, sqlNameOf } from '../postgres-statements.ts'
 import { outboxCreationOf, type OutboxPlace } from '../postgres-outbox-table.ts'
+import { LowWaterMarks, type Reading, type SurveyPlan } from './low-water-marks.ts'
 import { outboxStatementsFor, type OutboxStatements } from './outbox-statements.ts'
+import { upgradeTable } from './outbox-upgrade.ts'
+
+/** UTF-8 never has this byte. */
+const afterAllNames = Buffer.of(0xff)
 
 export class PostgresOutbox implements OutboxTable {
   readonly #place: OutboxPlace
   readonly #statements: OutboxStatements
   readonly #passwords: PostgresPasswords
   readonly #lane: PostgresLane
+  readonly #marks = new LowWaterMarks()
 
   constructor(place: OutboxPlace) {
     const driver = loadSdk('pg', 'the option tx') as Driver
@@ -39,8 +45,14 @@ export class PostgresOutbox implements OutboxTable {
   }
 
   async survey(labels: Labels, signal: AbortSignal): Promise<Survey> {
-    const [found] = await this.#run(this.#statements.survey, this.#keyOf(labels), signal)
-    return { origin: found?.['origin'] ?? '', queues: textsOfHex(found?.['queues']) }
+    const marks = this.#marks
+    for (;;) {
+      const plan = marks.plan(machineClock.nowMs())
+      const { reading, ...survey } = await this.#read(labels, plan, signal)
+      if (!marks.note(plan, reading)) continue
+      await marks.maybeSettle(reading, machineClock.nowMs(), () => this.#findWriters(signal))
+      return survey
+    }
   }
 
   async take(
@@ -49,7 +61,9 @@ export class PostgresOutbox implements OutboxTable {
     moved: readonly string[],
     signal: AbortSignal,
   ): Promise<OutboxRow[]> {
-    const values = [...this.#keyOf(labels), Buffer.from(queue), moved]
+    const name = Buffer.from(queue)
+    const mark = [this.#marks.identity, this.#marks.of(name.toHex())]
+    const values = [...this.#keyOf(labels), name, moved, ...mark]
     const rows = await this.#run(this.#statements.take, values, signal)
     return rows.map(({ token = '', id = '', options = '', data = '' }) => ({
       token,
@@ -67,7 +81,7 @@ export class PostgresOutbox implements OutboxTable {
   ): Promise<string[]> {
     const values = [...this.#keyOf(labels), Buffer.from(queue), ids.map((id) => Buffer.from(id))]
     const [found] = await this.#run(this.#statements.find, values, signal)
-    return textsOfHex(found?.['ids'])
+    return wordsOf(found?.['ids']).map(textOfHex)
   }
 
   async clear(labels: Labels, queue: string, signal: AbortSignal): Promise<void> {
@@ -75,7 +89,7 @@ export class PostgresOutbox implements OutboxTable {
   }
 
   async listForeign(labels: Labels, limit: number, signal: AbortSignal): Promise<ForeignRow[]> {
-    const values = [...this.#keyOf(labels), limit]
+    const values = [...this.#keyOf(labels), limit, this.#marks.identity, this.#marks.lowest]
     const rows = await this.#run(this.#statements.listForeign, values, signal)
     return rows.map(({ token = '', queue = '', id = '' }) => ({
       token,
@@ -88,24 +102,49 @@ export class PostgresOutbox implements OutboxTable {
     await this.#run(this.#statements.delete, [tokens], signal)
   }
 
-  async upgrade(signal: AbortSignal): Promise<void> {
-    const { check, install } = commitOrderOf(this.#place)
-    const [table] = await this.#run(check, [], signal)
-    const isOwner = table?.['is_owner'] === 't'
-    if (isOwner) await this.#run(stopTruncation(this.#place), [], signal)
-    if (table?.['is_ordered'] === 't') return
-    const cause = isOwner
-      ? await this.#lane.query(install, [], signal).then(() => undefined, messageOf)
-      : `the role ${sqlName(this.#place.login.user)} does not own the table`
-    if (cause === undefined) return
-    const { schema, table: name } = this.#place
-    const message = `the jobs of concurrent transactions can start out of order, because ${schema}.${name} lacks a working trigger, and Conclave could not add it (${cause}): let the table's owner run \`${install.replaceAll(/\s+/g, ' ')}\``
-    throw new CoordinationError('STORAGE_FAILED', message)
+  upgrade(signal: AbortSignal): Promise<void> {
+    return upgradeTable(this.#place, {
+      read: (statement) => this.#run(statement, [], signal),
+      alter: (statement) => this.#lane.query(statement, [], signal),
+    })
   }
 
   close(): void {
     this.#lane.close()
     this.#passwords.close()
+  }
+
+  async #read(
+    labels: Labels,
+    { ranges, otherMark }: SurveyPlan,
+    signal: AbortSignal,
+  ): Promise<Survey & { readonly reading: Reading }> {
+    const [names, marks] = [
+      ranges.map(({ queue }) => Buffer.from(queue, 'hex')),
+      ranges.map(({ mark }) => mark),
+    ]
+    const values = [
+      ...this.#keyOf(labels),
+      names,
+      marks,
+      [...names.slice(1), afterAllNames],
+      otherMark,
+    ]
+    const [row] = await this.#run(this.#statements.survey, values, signal)
+    const { origin = '', file = '', drawn = '', queues = '' } = row ?? {}
+    const found = wordsOf(queues).map((word) => word.split(':'))
+    const firsts = new Map(found.map(([queue = '', seq = '']) => [queue, BigInt(seq)]))
+    return {
+      origin,
+      queues: found.flatMap(([queue = '', , own]) => (own ? textOfHex(queue) : [])),
+      reading: { identity: `${origin}/${file}`, drawn: BigInt(drawn), firsts },
+    }
+  }
+
+  async #findWriters(signal: AbortSignal): Promise<ReadonlySet<string> | undefined> {
+    const writers = await this.#run(this.#statements.writers, [], signal)
+    if (writers.some((writer) => writer['is_prepared'] === 't')) return undefined
+    return new Set(writers.map(({ name = '' }) => name))
   }
 
   /** A label has no character that is special to LIKE. */
@@ -160,8 +199,8 @@ export class PostgresOutbox implements OutboxTable {
   }
 }
 
-function textsOfHex(list = ''): string[] {
-  return list === '' ? [] : list.split(' ').map(textOfHex)
+function wordsOf(list = ''): string[] {
+  return list === '' ? [] : list.split(' ')
 }
 
 function textOfHex(hex: string): string {
