@@ -12,6 +12,13 @@ import type { QueueState } from './queue-state.ts'
 /** After a warning, further drops of failed jobs are summed up for a minute. A full history drops jobs all the time. */
 const pauseMs = { failed: 60_000, history: 3_600_000 }
 
+/** Signals that were accepted for a job. They have ended with it `unread`, or were `repeated` without an id. */
+export interface LostSignals {
+  readonly id: string
+  readonly count: number
+  readonly why: 'unread' | 'repeated'
+}
+
 export class DropReports {
   readonly #state: QueueState
   #failedCount = 0
@@ -34,11 +41,13 @@ export class DropReports {
     if (!this.#isPausing) this.#reportFailed()
   }
 
-  /** Notes signals that were accepted for a job, and have ended with it. */
-  addSignals(id: string, count: number): void {
+  addSignals({ id, count, why }: LostSignals): void {
     const { what, host } = this.#state
     const name = `job ${id} of ${what}`
-    const message = `${name} has ended or was replaced, and no wait has taken ${count} of its signals, which are lost: to keep them, let the job throw restart()`
+    const message =
+      why === 'repeated'
+        ? `${name} can take several signals of a name, but ${count} of its signals had come again without an id, and counted once: if those were no repeats, send them again with the option id`
+        : `${name} has ended or was replaced, and no wait has taken ${count} of its signals, which are lost: to keep them, let the job throw restart()`
     host.onError(asNotice(new CoordinationError('ABORTED', message)), name)
   }
 

@@ -1,8 +1,9 @@
 /** What a signal answers, signals that queue up, and restarts. */
 import { ensemble } from '@conclave/testing'
+import type { QueueJob } from 'conclave/recipes'
 import { expect, test } from 'vitest'
 import { memberOf } from '../members-of.ts'
-import { entriesOf, memberOn, range } from './helpers.ts'
+import { codeOf, entriesOf, memberOn, range } from './helpers.ts'
 
 const dayMs = 86_400_000
 
@@ -144,6 +145,75 @@ test('a restart keeps the signal that a late worker has not given to the loser o
   expect(booked).toEqual([20])
 })
 
+test.each([
+  { signals: ['deposit'], id: 'a', isReplayed: false },
+  { signals: ['deposit'], id: 'a', isReplayed: true },
+  { signals: undefined, id: 'a', isReplayed: false },
+  { signals: undefined, id: undefined, isReplayed: true },
+])('a restart keeps the signal that the loser of a race has taken: %j', async (given) => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const [queue, booked] = [app.queue('q'), [] as unknown[]]
+  queue.work(async (job) => {
+    const wait = job.waitFor('deposit', { signals: given.signals, timeoutMs: dayMs } as {
+      timeoutMs: number
+    })
+    const got = await Promise.race([wait, job.sleep('interest', 60_000)])
+    if (got?.timedOut === false) await job.step('book', () => booked.push(got.value))
+    else if (given.isReplayed) await job.sleep('pay', 20_000)
+    else await job.step('pay', () => group.clock.sleep(20_000))
+    throw job.restart(0)
+  })
+  await queue.add(0, { id: 'x' })
+  await group.advance(70_000)
+  await queue.signal('x', 'deposit', 20, { id: given.id })
+  await group.advance(100_000)
+  expect([booked, errors]).toEqual([[20], []])
+})
+
+const wait = (job: QueueJob, name = 'a') => job.waitFor(name, { timeoutMs: dayMs })
+const sleeps = (job: QueueJob) => job.sleep('1', 1_000).then(() => job.sleep('2', 5_000))
+
+test.each<[string, (job: QueueJob) => Promise<unknown>]>([
+  ['won a race', (job) => Promise.race([wait(job), job.sleep('long', dayMs)])],
+  [
+    'ended beside others',
+    (job) => Promise.all([job.sleep('1', 1), wait(job), job.sleep('2', 5_000)]),
+  ],
+  [
+    'ended last',
+    (job) => Promise.all([job.sleep('1', 1).then(() => job.sleep('2', 1)), wait(job)]),
+  ],
+  ['been read', (job) => Promise.all([sleeps(job), wait(job)]).then(([, got]) => got.timedOut)],
+  ['been awaited later', (job) => ((early) => sleeps(job).then(() => early))(wait(job))],
+])('a restart drops the signal of a wait that has %s', async (_, waitIn) => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue<number>('q')
+  queue.work(async (job) => {
+    await waitIn(job)
+    throw job.restart(job.data + 1)
+  })
+  await queue.add(0, { id: 'x' })
+  await group.advance(3_000)
+  await queue.signal('x', 'a', 1, { id: 'a' })
+  await group.advance(30_000)
+  expect((await queue.get('x'))?.data).toBe(1)
+})
+
+test('onError is told of a signal with an id that ends with the loser of a race', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue('q')
+  queue.work((job) =>
+    Promise.race([wait(job), job.sleep('1', 1)]).then(() => job.sleep('2', 5_000)),
+  )
+  await queue.add(0, { id: 'x' })
+  await group.advance(3_000)
+  await queue.signal('x', 'a', 1, { id: 'a' })
+  await group.advance(3_000)
+  expect(errors.map(String)).toEqual([expect.stringContaining('1 of its signals')])
+})
+
 test('a second signal without an id is refused while the job waits for one', async () => {
   await using group = await ensemble({ peers: 1 })
   const queue = (await memberOf(group)).app.queue('q')
@@ -155,3 +225,31 @@ test('a second signal without an id is refused while the job waits for one', asy
   await group.advance(1_000)
   await expect(queue.signal('x', 'deposit', 20)).rejects.toThrow('needs the option id')
 })
+
+test.each(['signals', 'restart'])(
+  'of two equal signals without an id, none is lost in silence if the job takes several by %s',
+  async (how) => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+    const queue = app.queue('q')
+    queue.work(async (job) => {
+      if (how === 'restart') await wait(job)
+      else await job.waitFor('next', { signals: ['a'], timeoutMs: dayMs })
+      throw job.restart(0)
+    })
+    const sendTwo = async (): Promise<unknown[]> => {
+      const send = () => queue.signal('x', 'a', 20).catch(codeOf)
+      const answers = [await send(), await send()]
+      await queue.resume()
+      await group.advance(1_000)
+      await queue.pause()
+      return answers
+    }
+    await queue.pause()
+    await queue.add(0, { id: 'x' })
+
+    expect(await sendTwo()).toEqual([true, true])
+    expect(await sendTwo()).toEqual([true, 'BAD_ARGUMENT'])
+    expect(errors.map(String)).toEqual([expect.stringContaining('counted once')])
+  },
+)

@@ -66,6 +66,9 @@ async function deliver(
     },
   }
   const delivery = await withCaller(link.submitForId(what, jobId, noted, call))
-  if (typeof delivery !== 'boolean') throw delivery
-  return delivery || clock.localMs < (unansweredEvents.get(key) ?? -Infinity) + unansweredLimits.ms
+  const isRepeat = clock.localMs < (unansweredEvents.get(key) ?? -Infinity) + unansweredLimits.ms
+  if (typeof delivery === 'boolean') return delivery || isRepeat
+  // The job cannot tell a repeat without an id from its next signal. This process can, once.
+  if (isRepeat && delivery.code === 'BAD_ARGUMENT') return unansweredEvents.delete(key)
+  throw delivery
 }

@@ -24,12 +24,14 @@ class CallPromise extends Promise<unknown> {
   }
 
   isAwaited = false
+  onAwaited: (() => void) | undefined
 
   override then<A = unknown, B = never>(
     onValue?: ((value: unknown) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     this.isAwaited = true
+    this.onAwaited?.()
     return super.then(onValue, onError)
   }
 }
@@ -46,6 +48,8 @@ export class Call implements Surroundings {
   key = ''
   isBusy = false
   outcome: Outcome | undefined
+  /** True once its outcome has reached the function. That of the loser of a race does not. */
+  isHeeded = false
   #reject!: (error: unknown) => void
 
   constructor(step: QueueStep, { holder, isInner }: Surroundings, turn: number) {

@@ -2,13 +2,7 @@
 import { hash } from 'node:crypto'
 import { CoordinationError } from '@conclave/core'
 import type { JobRecord } from '../format/job-batch.ts'
-import {
-  digestOf,
-  entryOverheadBytes,
-  freeSignalCountOf,
-  logLimits,
-  type StepLog,
-} from '../format/step-log.ts'
+import { digestOf, entryOverheadBytes, logLimits, type StepLog } from '../format/step-log.ts'
 import { awaitsSignal, isFinished, phaseOf } from '../life/phase.ts'
 import { transitions } from '../life/transitions.ts'
 import { deferred, type Change, type ChangeContext } from '../writing/change.ts'
@@ -40,10 +34,14 @@ export function sendSignal(jobId: string, signal: Signal, what: string): Change<
         return false
       const { job, place } = found
       const log = logOf(found)
-      const { signals = [], past = [], values, queued = 0 } = log
+      const { signals = [], past = [], values, queued = 0, repeats = [] } = log
       if (signals.includes(digest) || past.includes(digest)) {
-        const isWantedAgain = log.waits?.[digest] === 0 && freeSignalCountOf(log) === 0
-        return isWantedAgain ? secondSignalError(what) : (values?.[digest] ?? value) === value
+        if (id !== undefined) return true
+        if (log.recurring?.includes(digest) === true) return secondSignalError(what)
+        const isRepeat = (values?.[digest] ?? value) === value
+        if (isRepeat && !repeats.includes(digest))
+          draft.apply(place, transitions.saveLog, { ...log, repeats: [...repeats, digest] })
+        return isRepeat
       }
       if (isTooLate(log, ofName, draft.nowMs)) return false
       if (id !== undefined && !context.hasLatestFormat) return oldFormatError(what, 'its option id')
@@ -116,7 +114,7 @@ function refusalOf(log: StepLog, entry: Uint8Array, what: string): CoordinationE
 }
 
 function secondSignalError(what: string): CoordinationError {
-  const message = `${what} was refused: the job has taken a signal of this name, and waits for another, which needs the option id to be told from a repeat`
+  const message = `${what} was refused: the job has got a signal of this name, and can take several, so another needs the option id to be told from a repeat`
   return new CoordinationError('BAD_ARGUMENT', message)
 }
 

@@ -116,14 +116,10 @@ export class Run {
   }
 }
 
-/** Returns the outcome that an entry stands for. `resultOf` gets the value of an entry that is no error. */
-export function outcomeIn(
-  { key, step }: Call,
-  entry: Entry,
-  resultOf = (value: unknown): unknown => value,
-): Outcome {
+/** Returns the outcome that an entry stands for. */
+export function outcomeIn({ key, step }: Call, entry: Entry): Outcome {
   const isError = entry.key === errorKeyOf(key)
   const read = (): unknown =>
-    isError ? rebuilt(valueOf(entry.value) as SavedError, step) : resultOf(valueOf(entry.value))
+    isError ? rebuilt(valueOf(entry.value) as SavedError, step) : valueOf(entry.value)
   return { index: entry.index, isError, read }
 }

@@ -2,16 +2,19 @@
 import { CoordinationError } from '@conclave/core'
 import { digestOf, isCancelDue, logLimits, type StepLog } from '../format/step-log.ts'
 import type { WaitForOptions, WaitForResult } from '../types.ts'
+import type { Draft } from '../writing/draft.ts'
 import { checkDuration, checkSignalNames, valueOf } from './arguments.ts'
 import { withoutWaits } from './attempt-log.ts'
-import type { Call } from './call.ts'
+import type { Call, Outcome } from './call.ts'
+import { withRecurring } from './changes.ts'
 import type { Entry, SignalEntry } from './log-copy.ts'
 import type { Decision } from './parked-calls.ts'
-import type { Beginning, Run } from './run.ts'
+import { outcomeIn, type Beginning, type Run } from './run.ts'
 import { refusal } from './step-calls.ts'
 
 /** A wait, with the names that it takes. It `isList` if it has the option `signals`. */
 interface Wait {
+  readonly call: Call
   readonly names: readonly string[]
   readonly digests: ReadonlySet<string>
   readonly isList: boolean
@@ -21,6 +24,7 @@ export class Waits {
   readonly #run: Run
   /** The open wait for each name of a signal. */
   readonly #takers = new Map<string, Call>()
+  readonly #taken = new Map<Call, SignalEntry>()
 
   constructor(run: Run) {
     this.#run = run
@@ -37,21 +41,21 @@ export class Waits {
       const decide = (nowMs: number): Decision | undefined => {
         const mayLast = index >= (log.summary?.sleeps?.from ?? Infinity)
         if (mayLast && (dueMs > nowMs || this.#isAfterCancel(dueMs))) return undefined
-        return { ms: Math.min(dueMs, nowMs), endAlone: () => undefined }
+        return { ms: Math.min(dueMs, nowMs), endAlone: () => () => undefined }
       }
       parked.park(call, { dueMs, decide })
     })
   }
 
   async waitFor(call: Call, options: WaitForOptions | undefined): Promise<void> {
-    const { calls, parked } = this.#run
+    const { calls, parked, owner } = this.#run
     const wait = calls.check(() => this.#enter(call, checkSignalNames(options, call.key)))
     const timeoutMs = options?.timeoutMs
     const make = (): Beginning => {
       const dueMs = this.#run.deadlineIn(checkDuration(timeoutMs, `timeoutMs of ${call.key}`))
       const own = [...wait.digests].map((digest) => [digest, wait.isList ? 0 : dueMs] as const)
-      const edit = (log: StepLog): StepLog => ({
-        ...log,
+      const edit = (log: StepLog, draft: Draft): StepLog => ({
+        ...(wait.isList ? withRecurring(draft, owner.claim, log, wait.digests) : log),
         waits: { ...log.waits, ...Object.fromEntries(own) },
       })
       return { value: dueMs, edit, format: wait.isList ? 'now' : undefined }
@@ -66,11 +70,30 @@ export class Waits {
     })
   }
 
-  /** Returns the result of a wait that has taken the signal at this index, or none. */
-  resultOf(index: unknown, isList: boolean): WaitForResult {
-    const signal = this.#run.log.copy.signals.get(index as number)
-    if (signal === undefined) return { timedOut: true }
-    return { timedOut: false, value: valueOf(signal.value), ...(isList && { signal: signal.name }) }
+  /** Returns the outcome of a wait, from its entry. */
+  outcomeOf(call: Call, entry: Entry, isList: boolean): Outcome {
+    const outcome = outcomeIn(call, entry)
+    return outcome.isError
+      ? outcome
+      : { ...outcome, read: this.#take(call, valueOf(entry.value), isList) }
+  }
+
+  /** Returns the signals that went to the losers of races. They count as free. */
+  unheeded(): SignalEntry[] {
+    return [...this.#taken].flatMap(([call, signal]) => (call.isHeeded ? [] : signal))
+  }
+
+  /** Gives a wait the signal at this index, or none. Returns how to read its result. */
+  #take(call: Call, index: unknown, isList: boolean): () => WaitForResult {
+    const { log, calls } = this.#run
+    const signal = log.copy.signals.get(index as number)
+    if (signal === undefined) return () => ({ timedOut: true })
+    this.#taken.set(call, signal)
+    return () => {
+      const value = valueOf(signal.value)
+      const result = { timedOut: false, value, ...(isList && { signal: signal.name }) } as const
+      return call.isHeeded ? result : observed(result, () => calls.heed(call))
+    }
   }
 
   async #begin(call: Call, make: () => Beginning, follow: (begun: Entry) => void): Promise<void> {
@@ -96,11 +119,15 @@ export class Waits {
       const message = `${call.key} is one too many: a job waits for at most ${logLimits.signalCount} names of signals at a time; send signals of one name with the option id`
       throw new CoordinationError('LIMIT_EXCEEDED', message)
     }
-    return { names, digests: new Set(names.map((name) => digestOf(name))), isList: !!list }
+    return { call, names, digests: new Set(names.map((name) => digestOf(name))), isList: !!list }
   }
 
   /** The sender of a signal has checked the deadline of a wait that is no list. A list leaves a late signal to the next wait. */
-  #decide({ names, digests, isList }: Wait, dueMs: number, nowMs: number): Decision | undefined {
+  #decide(
+    { call, names, digests, isList }: Wait,
+    dueMs: number,
+    nowMs: number,
+  ): Decision | undefined {
     const { log } = this.#run
     const [digest] = digests as unknown as [string]
     const hasTimedOut = !isList && log.summary?.timeouts?.includes(digest) === true
@@ -115,9 +142,9 @@ export class Waits {
       if (signal?.id !== undefined) return { ...next, queued: queued - 1 || undefined }
       return signal || isList || hasTimedOut ? next : { ...next, timeouts: [...timeouts, digest] }
     }
-    const endAlone = (): WaitForResult => {
+    const endAlone = (): (() => WaitForResult) => {
       log.endWait(digest, signal)
-      return this.resultOf(signal?.index, false)
+      return this.#take(call, signal?.index, false)
     }
     const isStable = hasTimedOut || (!isList && signal !== undefined && signal.id === undefined)
     return {
@@ -141,4 +168,20 @@ export class Waits {
 function withSleep(log: StepLog, dueMs: number): StepLog {
   const { from = log.count, untilMs = 0 } = log.sleeps ?? {}
   return { ...log, sleeps: { from, untilMs: Math.max(untilMs, dueMs) } }
+}
+
+/** Returns a copy of an object that reports each read of a field. */
+function observed<Fields extends Record<string, unknown>>(
+  fields: Fields,
+  onRead: () => void,
+): Fields {
+  const copy = { ...fields }
+  for (const key of Object.keys(fields)) {
+    const get = (): unknown => {
+      onRead()
+      return fields[key]
+    }
+    Object.defineProperty(copy, key, { get, set: (value) => Reflect.set(fields, key, value) })
+  }
+  return copy
 }

@@ -7,7 +7,7 @@ import { attemptOf, type End } from '../life/attempts.ts'
 import { isAtHook } from '../life/phase.ts'
 import { checkStepName } from '../steps/arguments.ts'
 import type { Call } from '../steps/call.ts'
-import type { Entry } from '../steps/log-copy.ts'
+import type { Entry, SignalEntry } from '../steps/log-copy.ts'
 import { outcomeIn, postponedMs, Run, type RunOwner } from '../steps/run.ts'
 import { StepAttempts, type RunningStep } from '../steps/step-attempts.ts'
 import { refusal } from '../steps/step-calls.ts'
@@ -42,6 +42,10 @@ export class Workflow {
     return this.steps.caller?.attempt ?? (log.hasSaved ? 1 : attemptOf(owner.claim.job))
   }
 
+  get unheededSignals(): SignalEntry[] {
+    return this.#waits?.unheeded() ?? []
+  }
+
   step(name: string, fn: () => unknown, options: unknown): Promise<unknown> {
     const begin = (call: Call) => this.steps.begin(call, fn, options)
     return this.#call({ type: 'step', name }, { begin, finish: this.#finish })
@@ -57,12 +61,12 @@ export class Workflow {
 
   waitFor(name: string, options: WaitForOptions | undefined): Promise<unknown> {
     const waits = (this.#waits ??= new Waits(this.run))
-    const resultOf = (index: unknown) => waits.resultOf(index, options?.signals !== undefined)
+    const isList = options?.signals !== undefined
     return this.#call(
       { type: 'waitFor', name },
       {
         begin: (call) => waits.waitFor(call, options),
-        finish: (call, entry) => this.run.calls.finish(call, outcomeIn(call, entry, resultOf)),
+        finish: (call, entry) => this.run.calls.finish(call, waits.outcomeOf(call, entry, isList)),
       },
     )
   }
@@ -76,7 +80,7 @@ export class Workflow {
   async restart(data: Uint8Array): Promise<End> {
     const { log, host } = this.run
     for (;;) {
-      const refused = await log.restart(data)
+      const refused = await log.restart(data, this.unheededSignals)
       if (refused === undefined) return { type: 'restarted' }
       if (refused === 'outdated') continue
       host.reportOldFormat('restart()')
