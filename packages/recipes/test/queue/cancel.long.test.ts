@@ -180,3 +180,17 @@ test('a job that only restarts ends too', async () => {
   await group.advance(3_000)
   expect((await queue.get('x'))?.error?.code).toBe('CANCELLED')
 })
+
+test('a sleep that a cancellation has ended gives a retry nothing to do', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const queue = (await memberOf(group)).app.queue('q')
+  queue.work(async (job) => {
+    await job.sleep('nap', 9e6).catch(() => job.sleep('short', 1_000))
+    await job.waitFor('returned', { timeoutMs: 9e6 })
+  })
+  await queue.add(0, { id: 'x' })
+  await group.advance(1_000)
+  await queue.cancel('x')
+  await group.advance(5_000)
+  expect(await queue.retry('x')).toBe(false)
+})

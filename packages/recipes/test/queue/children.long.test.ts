@@ -171,3 +171,71 @@ test('a parent is woken although the process that ended its child has crashed at
   group.crash(3)
   expect(await result).toBe(7)
 })
+
+test('a parent that runs again for each part encodes its children once', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const [queue, parts] = [app.queue('q'), app.queue('parts', { maxBytes: 2_000 })]
+  const counts = { runs: 0, reads: [] as number[] }
+  const data = {
+    get text() {
+      return counts.reads.push(counts.runs) && 'x'
+    },
+  }
+  parts.work(() => group.clock.sleep(50))
+  queue.work(async (job) => {
+    counts.runs += 1
+    await job.runAll(
+      'a',
+      parts,
+      range(30).map(() => ({ data })),
+    )
+  })
+  await queue.run(1)
+  expect(counts.runs).toBeGreaterThan(4)
+  // The last run finds all added.
+  expect(new Set(counts.reads)).toEqual(new Set([1, counts.runs]))
+})
+
+test.each(['replace', 'remove', 'restart'])(
+  'a child waits for the one with its id that a %s of the parent has cancelled',
+  async (how) => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const [queue, parts, seen] = [
+      app.queue<number>('q'),
+      app.queue<number>('parts'),
+      [] as string[],
+    ]
+    parts.work(async (job) => {
+      await job.sleep('pack', 60_000).catch(async (error: unknown) => {
+        await job.sleep('unpack', 10_000)
+        seen.push(`undone ${job.data}`)
+        throw error
+      })
+      seen.push(`shipped ${job.data}`)
+    })
+    queue.work(async (job) => {
+      const child = job.run('ship', parts, job.data, { id: 'ship' })
+      if (await Promise.race([child, job.waitFor('again', { timeoutMs: dayMs })]))
+        throw job.restart(2)
+    })
+    await queue.add(1, { id: 'x' })
+    await group.advance(1_000)
+    if (how === 'remove') await queue.remove('x')
+    if (how === 'restart') await queue.signal('x', 'again')
+    else await queue.add(2, { id: 'x', replace: true })
+    await group.advance(100_000)
+    expect([seen, await queue.get('x')]).toEqual([['undone 1', 'shipped 2'], undefined])
+  },
+)
+
+test('the id of a child that another parent waits for is taken', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const queue = app.queue('q')
+  queue.work((job) => job.run('ship', app.queue('parts'), 1, { id: 'ship' }).catch(codeOf))
+  await queue.add(1)
+  await group.advance(1_000)
+  expect(await queue.run(2)).toBe('NODE_EXISTS')
+})

@@ -16,7 +16,13 @@ const ends: End[] = [
   { type: 'failed', error, retryMs: 1 },
   { type: 'interrupted', error, isLast: false },
   { type: 'postponed', dueMs: 1 },
-  { type: 'suspended', dueMs: 1, step: { type: 'waitFor', name: 'a' }, eventCount: 0 },
+  {
+    type: 'suspended',
+    dueMs: 1,
+    step: { type: 'waitFor', name: 'a' },
+    eventCount: 0,
+    isAsleep: false,
+  },
   { type: 'restarted' },
   { type: 'released' },
 ]
@@ -47,6 +53,7 @@ function argumentsOf(name: Name, claim: Job, end: End, flag: boolean): unknown[]
     loseData: [claim],
     runNow: [claim, 0],
     setAwaited: [claim, flag],
+    watch: [claim],
     loseId: [claim],
     discard: [claim, flag ? 'removed' : 'replaced'],
     compact: [claim, 1],

@@ -97,6 +97,24 @@ test('goes on in the next session', async () => {
   expect([seen[0], ...seen.slice(-2)]).toEqual(['waiting', 'done result', 'end'])
 })
 
+test('gets a large result that run() has already read', async () => {
+  await using kit = await ensemble({ peers: 1 })
+  const [{ app }, other] = [await memberOf(kit), (await memberOf(kit)).app.queue<string>('q')]
+  const result = other.run('data')
+  await kit.advance(100)
+  const [{ id }] = (await other.list()).jobs as [StoredJob]
+  const seen = follow(app.queue('q').watch(id))
+  await kit.advance(100)
+  const session = await app.session()
+  const findAll = session.findAll.bind(session)
+  vi.spyOn(session, 'findAll').mockImplementation((...given) =>
+    kit.clock.sleep(1_000).then(() => findAll(...given)),
+  )
+  other.work(() => 'x'.repeat(10_000))
+  await kit.advance(10_000)
+  expect(seen.slice(-2)).toEqual([`done ${(await result) as string}`, 'end'])
+})
+
 test.each(['abort', 'break', 'close'])(
   'ends quietly at %s, and leaves no watch',
   async (ending) => {

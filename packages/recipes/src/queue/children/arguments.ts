@@ -38,12 +38,13 @@ export interface CheckedChildren {
   readonly keys: ParentLink['keys']
 }
 
-/** `key` names the call, and `own` is the queue of the parent. */
+/** `key` names the call, and `own` is the queue of the parent. `known` are the jobs that an earlier run has checked. */
 export function checkChildren(
   { queue, jobs }: Children,
   key: string,
   own: QueueState,
   parent: Job,
+  known: readonly CheckedJob[] | undefined,
 ): CheckedChildren {
   const refusal = (why: string): Error => new CoordinationError('BAD_ARGUMENT', `${key} ${why}`)
   const target = Reflect.get(Object(queue) as object, targetKey) as (() => ChildTarget) | undefined
@@ -61,6 +62,7 @@ export function checkChildren(
   const destination = destinationOf('its data')
   const held = parent.parent?.keys
   const keys = parent.key === undefined ? held : [...(held ?? []), digestOf(own.name, parent.key)]
+  if (known?.length === jobs.length) return { target: target(), jobs: known, keys }
   const check = (job: NewJob): CheckedJob => {
     if (!isRecord(job) || !('data' in job)) throw new Error('it has no field data: write { data }')
     refuseBullMqOptions(job)

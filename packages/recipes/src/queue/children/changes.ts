@@ -27,7 +27,12 @@ export interface NewChildren {
   readonly jobs: readonly CheckedJob[]
   /** Set for a single child that has ended so before its parent was retried. */
   readonly failure: ChildFailure | undefined
+  /** The homes of other children that have held their ids. */
+  readonly rivalHomes: readonly string[]
 }
+
+/** Why no child was added. The first has to wait for the holder of its id, or the home of such a holder has to be read. */
+export type Obstacle = 'oldFormat' | 'unwanted' | 'idHeld' | { readonly rivalHome: string }
 
 /** Creates a family, for the entry that is appended next. */
 export function addFamily(
@@ -46,13 +51,10 @@ export function addFamily(
  * the family has then, or `unwanted` once it is cancelled.
  *
  * Parents make room only when their children have ended. So children may fill a queue to twice its `maxBytes`, and beyond that
- * each family gets one at a time.
+ * each family gets one at a time. A child waits for the end of one that holds its id, if the parent of that no longer wants it.
  */
-export function addChildren(
-  layout: QueueLayout,
-  children: NewChildren,
-): Change<number | 'oldFormat' | 'unwanted'> {
-  const { family: name, from, jobs, failure } = children
+export function addChildren(layout: QueueLayout, children: NewChildren): Change<number | Obstacle> {
+  const { family: name, from, jobs, failure, rivalHomes } = children
   const [path, homePath] = [layout.family(name), layout.family(homeOf(name))]
   const adding = addJobs(jobs)
   const failed = failure?.place
@@ -60,7 +62,7 @@ export function addChildren(
     reads: {
       ...adding.reads,
       ...(failed !== undefined && { ids: [failed], data: { id: failed, bytes: undefined } }),
-      records: [path, homePath],
+      records: [path, homePath, ...rivalHomes.map((home) => layout.family(home))],
       format: 'now',
     },
     bytes: adding.bytes,
@@ -72,15 +74,36 @@ export function addChildren(
       if (!stored || !home || isUnwanted(parseHome(home.data), name)) return 'unwanted'
       const family = parseFamily(stored.data)
       if (family.added !== from) return family.added
+      const obstacleTo = (job: CheckedJob): Obstacle | undefined => {
+        const rival = rivalOf(draft, job)
+        if (rival === undefined) return undefined
+        const rivalHome = homeOf(rival)
+        if (!rivalHomes.includes(rivalHome)) return { rivalHome }
+        const { data } = context.recordAt(layout.family(rivalHome)) ?? {}
+        return data && isUnwanted(parseHome(data), rival) ? 'idHeld' : undefined
+      }
+      const blocked = jobs.findIndex(obstacleTo)
+      if (blocked === 0) return obstacleTo(jobs[0] as CheckedJob) as Obstacle
+      const free = blocked === -1 ? jobs : jobs.slice(0, blocked)
       const places =
         (failure && resume(draft, context, jobs[0] as CheckedJob, failure)) ??
-        addNew(draft, context, jobs, stored.stat.numChildren === from)
+        addNew(draft, context, free, stored.stat.numChildren === from)
       if (places === deferred || places.length === 0) return places === deferred ? places : from
       const batches = new Set([...family.batches, ...places.flatMap((one) => one?.batch ?? [])])
       setFamily(draft, path, stored, { added: from + places.length, batches: [...batches] })
       return from + places.length
     },
   }
+}
+
+/** Returns the family of another unfinished child that holds the id of this one. An ancestor does not count: it ends only afterwards. */
+function rivalOf(draft: Draft, { terms }: CheckedJob): string | undefined {
+  const { id, parent } = terms as { id?: string; parent: ParentLink }
+  const holder = id === undefined ? undefined : draft.found(draft.holderOf(id))?.job
+  if (holder?.parent === undefined || isFinished(holder) || holder.fate !== undefined)
+    return undefined
+  const { family, depth } = holder.parent
+  return family !== parent.family && depth >= parent.depth ? family : undefined
 }
 
 /** Returns the places of the first jobs. One that has ended at once has none. */

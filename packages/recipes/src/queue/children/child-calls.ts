@@ -31,6 +31,8 @@ import { familyNameOf, isFailure, membersAfter, readOutcomes, type Member } from
 
 /** A parent needs a time at which it is due, although the courier wakes it. */
 const lookEveryMs = 86_400_000
+/** Nothing tells a parent that another's child has freed an id. It looks again after as long as it has waited, but at least this long. */
+const minPauseMs = 1_000
 /** The buckets of families that are known to exist. */
 const knownBuckets = new WeakMap<Session, Map<string, Promise<void>>>()
 
@@ -70,7 +72,8 @@ export class ChildCalls {
     const { log, calls, host, owner } = this.#run
     const key = typeof name === 'string' ? keyOf('run', name) : ''
     // The caller may change the data as soon as the call returns.
-    const check = () => checkChildren(children, key, host.owner.state, owner.claim.job)
+    const check = () =>
+      checkChildren(children, key, host.owner.state, owner.claim.job, log.copy.unadded.get(key))
     const checked = log.outcomeOf(key) === undefined ? attempted(check) : check
     return {
       begin: (call: Call) => this.#begin(call, calls.check(checked), children.isOne),
@@ -139,7 +142,7 @@ export class ChildCalls {
       const { data, stat } = found[at] as (typeof found)[number]
       const stored = parseFamily(data)
       const isAdding = stored.added < stored.count && !isCancelDue(log.summary)
-      if (isAdding && (await this.#add(family, stored))) return
+      if (isAdding && (await this.#add(family, stored, stat.ctime))) return
       if (stat.numChildren >= stored.added) await this.#onEnded(family)
     }
     // One after the other, the adds would each take a commit.
@@ -148,8 +151,8 @@ export class ChildCalls {
   }
 
   /** Adds the children that a family lacks, as far as their queue has room. Returns false if it is cancelled. */
-  async #add(family: OpenFamily, stored: Family): Promise<boolean> {
-    const { host, owner } = this.#run
+  async #add(family: OpenFamily, stored: Family, begunMs: number): Promise<boolean> {
+    const { host, owner, log } = this.#run
     const [{ target, jobs, name, keys }, from] = [family, stored.added]
     const members = await this.#membersOf(family, stored)
     const depth = (owner.claim.job.parent?.depth ?? 0) + 1
@@ -158,6 +161,7 @@ export class ChildCalls {
       const { failure } = members[number] as Member
       return (failure?.place ?? failure?.hasEffects) === undefined ? undefined : failure
     }
+    const rivalHomes: string[] = []
     let isWanted = true
     const send = async (traced: readonly CheckedJob[]): Promise<number> => {
       let next = from
@@ -174,9 +178,17 @@ export class ChildCalls {
           from: first,
           jobs: resumed === -1 ? part : part.slice(0, Math.max(1, resumed)),
           failure: failureOf(first),
+          rivalHomes,
         })
         const result = await host.write(change, target.submitOwn)
-        if (result === 'oldFormat') {
+        if (typeof result === 'object') {
+          rivalHomes.push(result.rivalHome)
+          continue
+        }
+        if (result === 'idHeld') {
+          const ageMs = this.#run.deadlineIn(0) - begunMs
+          this.#park(family, Math.min(Math.max(ageMs, minPauseMs), postponedMs))
+        } else if (result === 'oldFormat') {
           host.reportOldFormat(family.call.key)
           this.#park(family, postponedMs)
         }
@@ -189,7 +201,9 @@ export class ChildCalls {
       return next - from
     }
     const missing = members.slice(from).map(({ at }) => jobs[at] as CheckedJob)
-    await family.inContext(() => inSendSpan(target.state.name, missing, send))
+    const count = await family.inContext(() => inSendSpan(target.state.name, missing, send))
+    if (count < missing.length) log.copy.unadded.set(family.call.key, jobs)
+    else log.copy.unadded.delete(family.call.key)
     return isWanted
   }
 

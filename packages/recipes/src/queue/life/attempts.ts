@@ -1,7 +1,13 @@
 /** How a job is claimed, and how its attempt ends. Its hook `onFailed` goes the same way. Throws and crashes have separate budgets. */
 import type { RecordedError } from '../../support/recorded-error.ts'
 import type { Job, RetryRules } from '../format/job-batch.ts'
-import { eventCountOf, isCancelDue, savedCountOf, type QueueStep } from '../format/step-log.ts'
+import {
+  eventCountOf,
+  isCancelDue,
+  savedCountOf,
+  type QueueStep,
+  type StepLog,
+} from '../format/step-log.ts'
 import { withUndecided } from './errors.ts'
 import { isAtHook, isFinished, phaseOf } from './phase.ts'
 import { keepFailedMs } from './retention.ts'
@@ -42,6 +48,7 @@ export type End =
       readonly dueMs: number
       readonly step: QueueStep | undefined
       readonly eventCount: number
+      readonly isAsleep: boolean
       readonly attempts?: number
       readonly error?: RecordedError | undefined
     }
@@ -159,7 +166,8 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
       const idle = { ...uncounted(running), deaths: undefined, step: end.step, error: end.error }
       const dueMs =
         eventCountOf(job.log) > end.eventCount ? Math.min(now.nowMs, end.dueMs) : end.dueMs
-      return { ...idle, dueMs, attempts: end.attempts ?? idle.attempts }
+      const log = withSleepsUsed(job.log, end.isAsleep)
+      return { ...idle, dueMs, log, attempts: end.attempts ?? idle.attempts }
     }
     case 'restarted':
       return { ...uncounted(running), dueMs: now.nowMs }
@@ -167,6 +175,12 @@ export function ended(job: Job, claim: Job, end: End, now: Circumstances): Job |
     case 'returned':
       return uncounted(running)
   }
+}
+
+/** The sleeps stay in the summary, because a retry of the failed job may continue them. */
+function withSleepsUsed(log: StepLog | undefined, isAsleep: boolean): StepLog | undefined {
+  if (log?.sleeps === undefined) return log
+  return { ...log, sleeps: { ...log.sleeps, isUnused: !isAsleep || undefined } }
 }
 
 /** Returns true if what a claim has run, the job or its hook, has no attempt left. */

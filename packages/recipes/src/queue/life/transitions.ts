@@ -45,6 +45,7 @@ export const transitions = {
   cancel:      row([...idle, 'running'],               ['same'],                                         cancelled),
   runNow:      row(idle,                               ['same'],                                         dueNow),
   setAwaited:  row(any,                                ['same'],                                         awaited),
+  watch:       row(any,                                ['same'],                                         watched),
   loseId:      row(any,                                ['same'],                                         withoutId),
   loseLog:     row([...failed, 'hookRunning', 'hookDone'], ['same'],                                     withoutLog),
   discard:     row(any,                                [...discarded, 'gone'],                           discardedAs),
@@ -130,6 +131,10 @@ function withoutData(job: Job): Job {
 
 function awaited(job: Job, isAwaited: boolean): Job {
   return { ...job, isAwaited: isAwaited || undefined }
+}
+
+function watched(job: Job): Job {
+  return { ...job, isAwaited: true, isWatched: true }
 }
 
 /** Passes the id to a new job. A failed job remembers it, and a done one stays only until `run` has read its result. */
