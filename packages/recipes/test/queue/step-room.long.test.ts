@@ -4,9 +4,10 @@ import type { QueueJob, QueueLimits } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from '@conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { QueueLink } from '../../src/queue/calls/queue-link.ts'
+import { batchLimits } from '../../src/queue/format/job-batch.ts'
 import type { Change } from '../../src/queue/writing/change.ts'
 import { memberOf } from '../members-of.ts'
-import { none, numbered, range } from './helpers.ts'
+import { entriesOf, none, numbered, range } from './helpers.ts'
 
 const dayMs = 86_400_000
 
@@ -194,3 +195,72 @@ test('a job whose result waits keeps its slot while another of its steps runs', 
   await group.advance(20_000)
   expect(seen).toEqual(['begin 0', 'end 0', 'begin 1', 'end 1'])
 })
+
+test('the jobs of a crowded batch go on one at a time, and take only signals that they wait for', async () => {
+  const { textBytes } = batchLimits
+  onTestFinished(() => void (batchLimits.textBytes = textBytes))
+  batchLimits.textBytes = 2_000
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const [queue, seen] = [app.queue<number>('q'), [] as number[]]
+  await queue.addAll(range(2).map((data) => ({ data, id: `j${data}` })))
+  queue.work(async (job) => {
+    await Promise.all(range(100).map((at) => job.waitFor(`w${at}`, { timeoutMs: 1_000 })))
+    await job.step('last', () => seen.push(job.data))
+    await job.waitFor('go', { timeoutMs: dayMs })
+  })
+  await group.advance(60_000)
+  expect([seen, errors.map(String)]).toEqual([[0], [expect.stringContaining('added together')]])
+  await expect(queue.signal('j1', 'go')).rejects.toThrow('send it again later')
+  await queue.signal('j0', 'go')
+  await group.advance(31_000)
+  expect([seen, await queue.signal('j1', 'go')]).toEqual([[0, 1], true])
+})
+
+/** The job `x` has nearly 1 MiB of signals, and is about to restart with large data. */
+async function withLargeSignals(group: TestEnsemble) {
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue<string, number[], { text: string }>('q')
+  await queue.add('', { id: 'x', keepMs: dayMs })
+  for (const at of range(10))
+    await queue.signal('x', 'text', `${at}`.repeat(100_000), { id: `${at}` })
+  const run = async (job: QueueJob<string, { text: string }>): Promise<number[]> => {
+    if (job.data === '') throw job.restart('x'.repeat(500_000))
+    const digits: number[] = []
+    for (const at of range(10)) {
+      const { value } = await job.waitFor(`${at}`, { signals: ['text'], timeoutMs: 1_000 })
+      digits.push(Number(value?.[0]))
+    }
+    return digits
+  }
+  return { app, errors, queue, work: () => queue.work(run) }
+}
+
+test("a restart with large signals and large data fits into ZooKeeper's requests", async () => {
+  await using group = await ensemble({ peers: 1, limits: { maxTxnBytes: 1024 * 1024 } })
+  const { app, errors, queue, work } = await withLargeSignals(group)
+  work()
+  await group.advance(5_000)
+  expect([(await queue.get('x'))?.result, errors, await entriesOf(app)]).toEqual([
+    range(10),
+    [],
+    [],
+  ])
+})
+
+test.each(['repeated', 'removed'])(
+  'a restart that fails midway is %s without leftovers',
+  async (how) => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, queue, work } = await withLargeSignals(group)
+    const free = fillMemory(({ bytes }) => bytes >= 500_000, new CoordinationError('ABORTED', 'no'))
+    work()
+    await group.advance(500)
+    expect(await entriesOf(app)).toHaveLength(20)
+    free()
+    if (how === 'removed') await queue.remove('x')
+    await group.advance(10_000)
+    const result = how === 'removed' ? undefined : range(10)
+    expect([(await queue.get('x'))?.result, await entriesOf(app)]).toEqual([result, []])
+  },
+)

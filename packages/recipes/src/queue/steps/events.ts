@@ -1,7 +1,7 @@
 /** The changes with which others reach a job's function: signals and cancellations. */
 import { hash } from 'node:crypto'
 import { CoordinationError } from '@conclave/core'
-import type { JobRecord } from '../format/job-batch.ts'
+import { isCrowded, type JobRecord } from '../format/job-batch.ts'
 import { digestOf, entryOverheadBytes, logLimits, type StepLog } from '../format/step-log.ts'
 import { awaitsSignal, isFinished, phaseOf } from '../life/phase.ts'
 import { transitions } from '../life/transitions.ts'
@@ -47,6 +47,7 @@ export function sendSignal(jobId: string, signal: Signal, what: string): Change<
       if (id !== undefined && !context.hasLatestFormat) return oldFormatError(what, 'its option id')
       const refusal = refusalOf(log, entry, what)
       if (refusal !== undefined) return refusal
+      if (!awaitsSignal(job) && isCrowded(draft.stored(place.batch))) return crowdedError(what)
       // If a full queue refused these too, jobs that all wait for signals could never make room.
       const room = awaitsSignal(job) ? 'made' : makeRoom(draft, entry, context)
       if (room !== 'made')
@@ -120,6 +121,11 @@ function secondSignalError(what: string): CoordinationError {
 
 function fullError(what: string, { bytes, maxBytes }: ChangeContext): CoordinationError {
   const message = `${what} was refused: its job does not wait for a signal yet, and the queue holds ${bytes} bytes of its maxBytes of ${maxBytes}; send it again later, or raise maxBytes`
+  return new CoordinationError('LIMIT_EXCEEDED', message)
+}
+
+function crowdedError(what: string): CoordinationError {
+  const message = `${what} was refused: its job does not wait for a signal yet, and the jobs that were added with it have too many waits and signals for one znode; send it again later`
   return new CoordinationError('LIMIT_EXCEEDED', message)
 }
 
