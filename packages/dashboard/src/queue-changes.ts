@@ -177,9 +177,9 @@ function obstacleToRetry({ job, parent }: Workflow): string {
     : `is a child, and only a retry of its parent ${shown(parent.id)} continues it`
 }
 
-async function cancelJob(context: Context): Promise<Outcome> {
-  const id = nameIn(context.field, 'id')
-  if ((await findShown(context)) === undefined || !(await context.queue.cancel(id, call)))
+async function cancelJob({ field, queue }: Context): Promise<Outcome> {
+  const id = nameIn(field, 'id')
+  if (!(await queue.cancelSeen({ id, addedMs: Number(field('added')) }, call)))
     throw refusal(`Job ${shown(id)} has ended, so nothing was changed.`)
   return { message: `Job ${shown(id)} is cancelled.` }
 }
@@ -192,7 +192,8 @@ async function signalJob(context: Context): Promise<Outcome> {
   // The form offers the names as the page shows them, because a field cannot hold every character.
   const waits = found.calls.filter(({ type }) => type === 'waitFor')
   const name = waits.find((wait) => shown(wait.name ?? '') === typed)?.name ?? typed
-  if (await queue.signal(id, name, value, { ...call, id: field('signalId') || undefined }))
+  const seen = { id, addedMs: Number(field('added')) }
+  if (await queue.signalSeen(seen, name, value, { ...call, id: field('signalId') || undefined }))
     return { message: `Job ${shown(id)} has the signal ${shown(name)}.` }
   throw refusal(
     `The signal ${shown(name)} was refused: the job is done, that wait has timed out, or the job has another value for this name.`,

@@ -144,6 +144,10 @@ test('a job that was seen is not confused with a later one that has its id', asy
 
   expect(await opened.changeSeen('remove', old, {})).toBe(false)
   expect(await opened.changeSeen('retry', old, {})).toBe(false)
+  expect(await opened.cancelSeen(old, {})).toBe(false)
+  expect(await opened.signalSeen(old, 'go', 1, {})).toBe(false)
+  expect(await opened.signalSeen(await see(), 'go', 2, {})).toBe(true)
+  expect(await opened.cancelSeen(await see(), {})).toBe(true)
   expect(await opened.changeSeen('remove', await see(), {})).toBe(true)
 })
 

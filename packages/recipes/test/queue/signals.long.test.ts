@@ -155,9 +155,7 @@ test.each([
   const { app, errors } = await memberOf(group)
   const [queue, booked] = [app.queue('q'), [] as unknown[]]
   queue.work(async (job) => {
-    const wait = job.waitFor('deposit', { signals: given.signals, timeoutMs: dayMs } as {
-      timeoutMs: number
-    })
+    const wait = job.waitFor('deposit', { signals: given.signals, timeoutMs: dayMs })
     const got = await Promise.race([wait, job.sleep('interest', 60_000)])
     if (got?.timedOut === false) await job.step('book', () => booked.push(got.value))
     else if (given.isReplayed) await job.sleep('pay', 20_000)

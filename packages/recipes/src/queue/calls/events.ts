@@ -9,19 +9,23 @@ import { checkStepName, entryOf } from '../steps/arguments.ts'
 import { cancelJob, sendSignal, type Delivery } from '../steps/events.ts'
 import type { SignalOptions } from '../types.ts'
 import type { Change } from '../writing/change.ts'
+import { ifSame } from '../writing/changes.ts'
 import { unansweredLimits, type QueueLink } from './queue-link.ts'
+
+/** Names a job. With `addedMs`, another job that has taken its id counts as none. */
+export interface Addressee {
+  readonly id: string
+  readonly addedMs?: number
+}
 
 export async function signalJob(
   link: QueueLink,
-  {
-    jobId,
-    name,
-    value,
-  }: { readonly jobId: string; readonly name: string; readonly value: unknown },
+  job: Addressee,
+  { name, value }: { readonly name: string; readonly value: unknown },
   options: SignalOptions | undefined,
 ): Promise<boolean> {
   const what = `signal() of ${link.state.what}`
-  checkId(jobId, what)
+  checkId(job.id, what)
   checkStepName(name, what)
   checkCallOptions(options, ['id', ...callKeys])
   const id = optionBeside(jobMark, options ?? {}, 'id')
@@ -33,34 +37,34 @@ export async function signalJob(
   return deliver(
     link,
     what,
-    { jobId, event },
-    sendSignal(jobId, { name, id, entry }, what),
+    { ...job, event },
+    sendSignal(job.id, { name, id, entry }, what),
     options,
   )
 }
 
 export async function cancelById(
   link: QueueLink,
-  jobId: string,
+  job: Addressee,
   call: Call | undefined,
 ): Promise<boolean> {
   const what = `cancel() of ${link.state.what}`
-  checkId(jobId, what)
+  checkId(job.id, what)
   checkCallOptions(call)
-  return deliver(link, what, { jobId, event: 'cancel' }, cancelJob(jobId, what), call)
+  return deliver(link, what, { ...job, event: 'cancel' }, cancelJob(job.id, what), call)
 }
 
 /** A call that has rejected may be stored, and may let its job end before the caller repeats it. That repeat returns true. */
 async function deliver(
   link: QueueLink,
   what: string,
-  { jobId, event }: { readonly jobId: string; readonly event: string },
+  { id: jobId, addedMs, event }: Addressee & { readonly event: string },
   change: Change<Delivery>,
   call: Call | undefined,
 ): Promise<boolean> {
   const [{ unansweredEvents }, { clock }, key] = [link, link.state, `${event} ${jobId}`]
   const noted: Change<Delivery> = {
-    ...change,
+    ...(addedMs === undefined ? change : ifSame({ id: jobId, addedMs }, change)),
     onStored(delivery, { isSettled }) {
       if (delivery === true && isSettled) unansweredEvents.set(key, clock.localMs)
     },

@@ -9,17 +9,27 @@ import { decodeName } from '../../support/encoding/names.ts'
 import { systemEntropy } from '../../support/entropy.ts'
 import { LastSample } from '../../table/last-sample.ts'
 import { isSetUp } from '../format/settings.ts'
+import { cancelById, signalJob } from './events.ts'
 import { controlOf } from './queue-control.ts'
 import { QueueLinks } from './queue-link.ts'
 import { QueueLayout } from '../format/layout.ts'
 import { listedJobOf, locateJob } from '../reading/jobs.ts'
-import type { ListedJob, QueueControl } from '../types.ts'
+import type { ListedJob, QueueControl, SignalOptions } from '../types.ts'
 import { ifStill, removeJob, retryJob, type SeenJob } from '../writing/changes.ts'
 
 /** A queue for a tool that shows jobs, and changes them some time later. */
 export interface OpenedQueue extends QueueControl {
   /** Like `retry` or `remove`, but returns false if the job has left that state, or another job has taken its id. */
   changeSeen(method: 'retry' | 'remove', job: SeenJob, call: Call): Promise<boolean>
+  /** Like `cancel`, but returns false if another job has taken the id. */
+  cancelSeen(job: Pick<SeenJob, 'id' | 'addedMs'>, call: Call): Promise<boolean>
+  /** Like `signal`, but returns false if another job has taken the id. */
+  signalSeen(
+    job: Pick<SeenJob, 'id' | 'addedMs'>,
+    name: string,
+    value: unknown,
+    options: SignalOptions,
+  ): Promise<boolean>
 }
 
 /**
@@ -54,6 +64,8 @@ export async function openQueue(
         ifStill(job, method === 'retry' ? retryJob(job.id) : removeJob(job.id)),
         limits,
       ),
+    cancelSeen: (job, limits) => cancelById(link, job, limits),
+    signalSeen: (job, name, value, given) => signalJob(link, job, { name, value }, given),
   }
 }
 
