@@ -186,7 +186,8 @@ test.each<[string, (job: QueueJob) => Promise<unknown>]>([
   ['been awaited later', (job) => ((early) => sleeps(job).then(() => early))(wait(job))],
 ])('a restart drops the signal of a wait that has %s', async (_, waitIn) => {
   await using group = await ensemble({ peers: 1 })
-  const queue = (await memberOf(group)).app.queue<number>('q')
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue<number>('q')
   queue.work(async (job) => {
     await waitIn(job)
     throw job.restart(job.data + 1)
@@ -195,7 +196,7 @@ test.each<[string, (job: QueueJob) => Promise<unknown>]>([
   await group.advance(3_000)
   await queue.signal('x', 'a', 1, { id: 'a' })
   await group.advance(30_000)
-  expect((await queue.get('x'))?.data).toBe(1)
+  expect([(await queue.get('x'))?.data, errors]).toEqual([1, []])
 })
 
 test('onError is told of a signal with an id that ends with the loser of a race', async () => {
@@ -210,6 +211,22 @@ test('onError is told of a signal with an id that ends with the loser of a race'
   await queue.signal('x', 'a', 1, { id: 'a' })
   await group.advance(3_000)
   expect(errors.map(String)).toEqual([expect.stringContaining('1 of its signals')])
+})
+
+test('onError is told of a restart without a signal that only a losing branch has read', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const queue = app.queue('q')
+  queue.work(async (job) => {
+    await Promise.race([wait(job).then(({ value }) => value), job.sleep('1', 1_000)])
+    await job.sleep('2', 5_000)
+    throw job.restart(0)
+  })
+  await queue.add(0, { id: 'x' })
+  await group.advance(3_000)
+  await queue.signal('x', 'a', 1, { id: 'a' })
+  await group.advance(30_000)
+  expect(errors.map(String)).toEqual([expect.stringContaining('without the signal of waitFor "a"')])
 })
 
 test('a second signal without an id is refused while the job waits for one', async () => {

@@ -50,6 +50,8 @@ export class Call implements Surroundings {
   outcome: Outcome | undefined
   /** True once its outcome has reached the function. That of the loser of a race does not. */
   isHeeded = false
+  /** True if its result was read as it came. That alone does not tell a branch that has lost from one that is awaited. */
+  wasReadAtOnce = false
   #reject!: (error: unknown) => void
 
   constructor(step: QueueStep, { holder, isInner }: Surroundings, turn: number) {

@@ -80,7 +80,14 @@ export class Waits {
 
   /** Returns the signals that went to the losers of races. They count as free. */
   unheeded(): SignalEntry[] {
-    return [...this.#taken].flatMap(([call, signal]) => (call.isHeeded ? [] : signal))
+    return [...this.#taken].flatMap(([call, signal]) =>
+      call.isHeeded || call.wasReadAtOnce ? [] : signal,
+    )
+  }
+
+  /** Returns a wait whose signal a branch has read, although that may have lost a race. */
+  doubtful(): Call | undefined {
+    return this.#taken.keys().find(({ isHeeded, wasReadAtOnce }) => wasReadAtOnce && !isHeeded)
   }
 
   /** Gives a wait the signal at this index, or none. Returns how to read its result. */
@@ -92,7 +99,7 @@ export class Waits {
     return () => {
       const value = valueOf(signal.value)
       const result = { timedOut: false, value, ...(isList && { signal: signal.name }) } as const
-      return call.isHeeded ? result : observed(result, () => calls.heed(call))
+      return call.isHeeded ? result : observed(result, () => calls.onRead(call))
     }
   }
 

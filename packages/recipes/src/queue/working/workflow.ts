@@ -1,7 +1,9 @@
 /** The durable calls of a job, for one run of its function. That replays from its start, and a call whose outcome is saved gets it. */
+import { CoordinationError } from '@conclave/core'
 import { holderName } from '../../support/calls/holders.ts'
 import type { Children } from '../children/arguments.ts'
 import { ChildCalls } from '../children/child-calls.ts'
+import { idOf } from '../format/job-batch.ts'
 import { keyOf, type QueueStep } from '../format/step-log.ts'
 import { attemptOf, type End } from '../life/attempts.ts'
 import { isAtHook } from '../life/phase.ts'
@@ -81,7 +83,10 @@ export class Workflow {
     const { log, host } = this.run
     for (;;) {
       const refused = await log.restart(data, this.unheededSignals)
-      if (refused === undefined) return { type: 'restarted' }
+      if (refused === undefined) {
+        this.#reportDoubtfulSignal()
+        return { type: 'restarted' }
+      }
       if (refused === 'outdated') continue
       host.reportOldFormat('restart()')
       return { type: 'postponed', dueMs: this.run.deadlineIn(postponedMs) }
@@ -95,6 +100,14 @@ export class Workflow {
     parked.close()
     host.forget(this.steps)
     if (type === 'suspended') log.keep()
+  }
+
+  #reportDoubtfulSignal(): void {
+    const call = this.#waits?.doubtful()
+    if (call === undefined) return
+    const { state } = this.run.host.owner
+    const message = `job ${idOf(this.run.owner.claim)} of ${state.what} has restarted without the signal of ${call.key}, which a branch has read without making another call. If that branch had lost a race, the signal is lost: read the result of a wait only after the race, or use it in a step`
+    state.notify('doubtful', new CoordinationError('ABORTED', message))
   }
 
   readonly #finish = (call: Call, entry: Entry): void =>
