@@ -73,12 +73,14 @@ short_long-recipes() {
   step recipes $unhurried npm run suite -- sim:recipes --first $seed --seeds 1 --session "$(pick 1 embedded socket port leaseless-port)"
   step locks $unhurried npm run suite -- sim:locks --first $seed --seeds 3
   step workflows $unhurried npm run suite -- sim:workflows --first $seed --seeds 10
+  step tail $unhurried npm run suite -- sim:tail --first $seed --seeds 6
 }
 
 long_long-recipes() {
   seeds sim:recipes 100 "$@"
   seeds sim:locks 1000 "$@"
   seeds sim:workflows 400 "$@"
+  seeds sim:tail 200 "$@"
 }
 
 short_long-channels() { step channels $unhurried npm run suite -- sim:channels --first $seed --seeds 5; }

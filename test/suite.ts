@@ -8,6 +8,10 @@ await runNamed('suite', {
   ],
   'sim:recipes': ['test/simulated/recipes/run.ts', 'the same for each recipe'],
   'sim:workflows': ['test/simulated/workflows/run.ts', 'the same for random workflows'],
+  'sim:tail': [
+    'test/simulated/tail/run.ts',
+    'the same for a backlog in a table, against one in memory',
+  ],
   'sim:locks': ['test/simulated/locks/start.ts', 'the same for the lock table'],
   'sim:channels': ['test/simulated/channels/start.ts', 'the same for direct channels'],
   'sim:formation': [

@@ -20,9 +20,10 @@ test('outbox lists and deletes only the rows of another service', async () => {
   const tx = await connectTo(ensemble)
   onTestFinished(() => tx.end())
   await tx.query('BEGIN')
-  // The queue is too small for them, so both rows stay.
-  const jobs = ['own', 'foreign\nid'].map((id) => ({ id, data: 'x'.repeat(5_000) }))
-  await app.queue('mails', { maxBytes: 2_000 }).addAll(jobs, { tx })
+  const jobs = ['own', 'foreign\nid'].map((id) => ({ id, data: 1 }))
+  await app.queue('mails').addAll(jobs, { tx })
+  // The service's own row stays too, because it is damaged.
+  await tx.query("UPDATE conclave.outbox SET data = ''")
   await tx.query("UPDATE conclave.outbox SET options = '@other/1-2;' WHERE id <> 'own'; COMMIT")
   vi.stubEnv('SECRET', secret)
   onTestFinished(() => void vi.unstubAllEnvs())

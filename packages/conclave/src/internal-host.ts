@@ -1,5 +1,6 @@
 /** Like internal.ts, for what the adapters and the dashboard need to open a peer, and to inspect it. */
 export { PacedReading } from './admin/paced-reading.ts'
+export { attachTails } from './archive/postgres/tail/tail-table.ts'
 export { foreignChange } from './http/foreign-change.ts'
 export { isFromThisMachine } from './http/local-request.ts'
 export { joinBy } from './join/join.ts'

@@ -3,6 +3,8 @@
  * can change with any release.
  */
 export {
+  attachedTailTable,
+  attachTailTable,
   countQueues,
   encodeName,
   findWorkflow,

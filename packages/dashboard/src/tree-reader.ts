@@ -8,7 +8,7 @@ import { messageOf } from '@conclave/core/internal'
 import { findQueues, Group, overview, type MemberChange, type Overview } from '@conclave/recipes'
 import type { Clock } from '@conclave/runtime'
 import type { ConnectOptions, Peer, SharedPeer } from 'conclave'
-import { isShared } from 'conclave/internal-host'
+import { attachTails, hostOf, isShared } from 'conclave/internal-host'
 import { QueueSurveys, type SurveyedQueue } from './queue-surveys.ts'
 
 const keep = { fromMs: 1_000, upToMs: 30_000 }
@@ -87,6 +87,7 @@ export class TreeReader {
     const session = await (isShared(peer)
       ? peer.session(call)
       : peer.session({ readOnly, ...call }))
+    attachTails(session, hostOf(peer)?.database)
     try {
       for (const { scheme, proof } of this.#proofs) await session.authenticate(scheme, proof, call)
       return session

@@ -146,6 +146,21 @@ export type {
   OutboxTable,
   Survey,
 } from './queue/outbox/outbox-table.ts'
+export { attachedTailTable, attachTailTable } from './queue/tail/attached-tables.ts'
+export type {
+  AtHead,
+  CountQuery,
+  JobCounts,
+  PageQuery,
+  RowChanges,
+  RowCounts,
+  RowQuery,
+  RowSummary,
+  StoredRow,
+  TailHead,
+  TailRow,
+  TailTable,
+} from './queue/tail/tail-table.ts'
 export { findForeignRows } from './queue/outbox/foreign-rows.ts'
 export { isThenable } from './support/calls/thenable.ts'
 export { findJob, openQueue } from './queue/calls/open-queue.ts'

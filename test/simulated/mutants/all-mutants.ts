@@ -15,6 +15,7 @@ import { memoryMutants } from './catalogue/memory.ts'
 import { returnMutants, moveMutants } from './catalogue/moves.ts'
 import { namespaceMutants } from './catalogue/namespace.ts'
 import { outboxMutants } from './catalogue/outbox.ts'
+import { tailMutants } from './catalogue/tail.ts'
 import { ownMutants } from './catalogue/own.ts'
 import { queueGroupMutants } from './catalogue/queue-groups.ts'
 import { readLeaseMutants } from './catalogue/read-leases.ts'
@@ -48,6 +49,7 @@ export const allMutants: readonly Mutant[] = [
   ...moveMutants,
   ...namespaceMutants,
   ...outboxMutants,
+  ...tailMutants,
   ...ownMutants,
   ...queueGroupMutants,
   ...readLeaseMutants,

@@ -1,6 +1,7 @@
 /** A plain session of a client, without recipes. */
 import type { Session } from '@conclave/core'
 import { requireBag } from '@conclave/runtime'
+import { attachTails } from '../archive/postgres/tail/tail-table.ts'
 import type { ConnectOptions } from '../session/remote/connect-options.ts'
 import { loadService, type ServiceOptions } from './client-options.ts'
 
@@ -14,5 +15,8 @@ export async function connectToService(
   options?: ConnectOptions,
 ): Promise<Session> {
   requireBag(service, 'the first argument of connectToService()')
-  return (await loadService(service)).connect(options)
+  const loaded = await loadService(service)
+  const session = await loaded.connect(options)
+  attachTails(session, loaded.database)
+  return session
 }

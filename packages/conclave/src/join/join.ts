@@ -27,6 +27,7 @@ import {
   warnInTest,
 } from '@conclave/runtime'
 import { outboxDatabaseOf } from '../archive/postgres/outbox/outbox-database.ts'
+import { tailTableOf } from '../archive/postgres/tail/tail-table.ts'
 import {
   isClient,
   loadService,
@@ -187,7 +188,7 @@ async function start(
       source: service.identity,
       client: service.route,
       findRelay: () => relayOf(service, path),
-      database: outboxOf(service, path),
+      ...tablesOf(service, path),
     })
   }
   const begunMs = machineClock.nowMs()
@@ -246,12 +247,17 @@ function joinWith(
     owned,
     source: host?.identity ?? source,
     findRelay: () => (reached === undefined ? undefined : relayOf(reached, path)),
-    database: outboxOf(host, path),
+    ...tablesOf(host, path),
   })
 }
 
-function outboxOf(host: Pick<Host, 'database'> | undefined, path: string): Origin['database'] {
-  return host?.database && outboxDatabaseOf(host.database, path)
+function tablesOf(
+  { database }: Pick<Host, 'database'> = {},
+  path: string,
+): Pick<Origin, 'database' | 'tailTable'> {
+  return database
+    ? { database: outboxDatabaseOf(database, path), tailTable: tailTableOf(database) }
+    : {}
 }
 
 function joinThrough(

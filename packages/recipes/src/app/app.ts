@@ -44,6 +44,8 @@ import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
 import { QueueLinks } from '../queue/calls/queue-link.ts'
 import type { OutboxDatabase } from '../queue/outbox/outbox-table.ts'
+import { attachTailTable } from '../queue/tail/attached-tables.ts'
+import type { TailTable } from '../queue/tail/tail-table.ts'
 import type { AnySignals, QueueDefaults, QueueLimits } from '../queue/types.ts'
 import { link, orAborted } from '../support/abort-signals.ts'
 import { attempt } from '../support/ownership/attempt.ts'
@@ -140,6 +142,8 @@ export interface AppPeer<Peer> {
   readonly findRelay?: () => RelayPlace | undefined
   /** @internal Set if the ensemble is in a database, whose transactions can then add jobs. */
   readonly database?: OutboxDatabase | undefined
+  /** @internal Where a long backlog then waits. The app closes it. */
+  readonly tailTable?: TailTable | undefined
   /** @internal Set for a client of a service. `claimWork` throws if it may not take work on its route. */
   readonly client?: Pick<AppHealth, 'route'> & { claimWork(what: string): void }
 }
@@ -186,6 +190,7 @@ export class App<Peer = any> implements AsyncDisposable {
     this.#reconnecting = reconnecting
     this.#locks = new AppLocks(reconnecting, path, this.#queueOptions)
     this.#tables = new Tables(reconnecting)
+    reconnecting.drained.onAbort(() => host.tailTable?.close())
     this.#localLimiters = new LocalLimiters(
       reconnecting,
       (name, options) => this.topic(name, options),
@@ -652,6 +657,7 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.#reconnecting.pacedRead('queues()', call, (signal) => {
       const reading = inSession(this.#reconnecting, signal, async (session) => {
         const paths = (await findQueues(session, this.path, { signal })).map(({ path }) => path)
+        attachTailTable(session, this.#host.tailTable)
         return countQueues(session, paths, this.#reconnecting.clock.now(), { signal })
       })
       return orAborted(reading, signal)
@@ -760,9 +766,9 @@ export class App<Peer = any> implements AsyncDisposable {
     const sessions = this.#reconnecting
     const path = this.#pathOf('queues', name)
     const { lastSample } = this.#tables.context
-    const { database } = this.#host
+    const { database, tailTable } = this.#host
     this.#queues ??= new QueueLinks(
-      { sessions, lastSample, onError: sessions.onError },
+      { sessions, lastSample, onError: sessions.onError, tailTable },
       database && {
         database,
         appPath: this.path,

@@ -3,12 +3,11 @@
  * queue's backlog, so the overview only finds the queues.
  */
 import type { Call, ZnodeSource } from '@conclave/core'
-import type { JobBatch } from '../queue/format/job-batch.ts'
 import { QueueLayout } from '../queue/format/layout.ts'
 import { isSetUp, parseSettings, type Limits } from '../queue/format/settings.ts'
 import { ErrorGroups } from '../queue/reading/error-groups.ts'
 import { readGroupRules, readRulesOf } from '../queue/reading/group-rules.ts'
-import { countJobs } from '../queue/reading/inspection.ts'
+import { countJobs, type CountListener } from '../queue/reading/inspection.ts'
 import { LargestGroups, type GroupSummary } from '../queue/reading/largest-groups.ts'
 import type { JobErrorGroup, QueueCounts } from '../queue/types.ts'
 import { scanned } from '../support/calls/scanned.ts'
@@ -90,9 +89,12 @@ export async function surveyQueue(
   call: Call,
 ): Promise<QueueSurvey | undefined> {
   const [errors, groups] = [new ErrorGroups(nowMs), new LargestGroups(nowMs)]
-  const queue = await countQueue(source, path, nowMs, call, (batch) => {
-    errors.add(batch)
-    groups.add(batch)
+  const queue = await countQueue(source, path, nowMs, call, {
+    onBatch(batch) {
+      errors.add(batch)
+      groups.add(batch)
+    },
+    onRows: (rows) => groups.addRows(rows),
   })
   const settings = queue && (await readQueueSettings(source, path, call))
   if (queue === undefined || settings === undefined) return undefined
@@ -125,11 +127,11 @@ async function countQueue(
   path: string,
   nowMs: number,
   call: Call,
-  onBatch?: (batch: JobBatch) => void,
+  listener?: CountListener,
 ): Promise<QueueState | undefined> {
   try {
     if (!(await isQueue(source, path, call))) return undefined
-    return { ...placeOf(path), ...(await countJobs(source, path, nowMs, call, onBatch)) }
+    return { ...placeOf(path), ...(await countJobs(source, path, nowMs, call, listener)) }
   } catch (error) {
     if (codeOf(error) !== 'NO_NODE') throw error
     return undefined

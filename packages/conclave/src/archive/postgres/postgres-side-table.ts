@@ -15,9 +15,16 @@ export class SideTable {
   readonly apart: PostgresTable
   readonly #objects: PostgresTable
   readonly #rights: readonly TableRight[]
+  readonly #companions: readonly string[]
 
-  /** A role needs `rights` to use the table. */
-  constructor(objects: PostgresTable, table: string, rights: readonly TableRight[]) {
+  /** A role needs `rights` to use the table. `companions` end the names of further tables that are created and granted with it. */
+  constructor(
+    objects: PostgresTable,
+    table: string,
+    rights: readonly TableRight[],
+    companions: readonly string[] = [],
+  ) {
+    this.#companions = companions
     this.#objects = objects
     this.#rights = rights
     this.beside = { ...objects, table }
@@ -65,7 +72,7 @@ export class SideTable {
         WHERE privilege_type IN ('SELECT', 'INSERT')
       LOOP
         ${place === this.apart ? usage : ''}
-        EXECUTE 'GRANT ' || rights || ' ON ${sqlNameOf(place)} TO ' || grantee_name;
+        EXECUTE 'GRANT ' || rights || ' ON ${this.#namesAt(place)} TO ' || grantee_name;
       END LOOP;
     EXCEPTION WHEN duplicate_schema OR duplicate_table OR duplicate_object OR unique_violation THEN NULL;
     END $$`
@@ -74,7 +81,12 @@ export class SideTable {
   /** Returns the statements that let the URL's role use the table at `place`. */
   grant(place: PostgresTable): string {
     const role = sqlName(place.login.user)
-    return `GRANT USAGE ON SCHEMA ${sqlName(place.schema)} TO ${role}; GRANT ${this.#rights.join(', ')} ON ${sqlNameOf(place)} TO ${role}`
+    return `GRANT USAGE ON SCHEMA ${sqlName(place.schema)} TO ${role}; GRANT ${this.#rights.join(', ')} ON ${this.#namesAt(place)} TO ${role}`
+  }
+
+  #namesAt(place: PostgresTable): string {
+    const ends = ['', ...this.#companions]
+    return ends.map((end) => sqlNameOf({ ...place, table: place.table + end })).join(', ')
   }
 }
 

@@ -64,9 +64,9 @@ const atKey = 'prefix = $1 AND key = $2'
 const beforeEnd = 'key < $2 || chr(127)'
 const inFolder = `prefix = $1 AND key >= $2 AND ${beforeEnd}`
 /** Makes this commit wait for the disk, even if the role or the database has turned that off. */
-const flush = `CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
+export const flush = `CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
 /** Only a warning tells that the wait for a standby was cancelled. */
-const showWarnings = `set_config('client_min_messages', 'warning', true) AS level`
+export const showWarnings = `set_config('client_min_messages', 'warning', true) AS level`
 
 /** The lock makes a swap of the head wait for this commit. A repeated run has the same bytes. */
 function putFencedIn(table: string, version: string): NamedStatement {

@@ -47,7 +47,7 @@ export class NoWorkerWarning {
     if ((await session.exists(layout.workers, { signal }))?.numChildren !== 0)
       this.#hasWarned = false
     else if (!this.#hasWarned) {
-      const counts = await countJobsBy(sessions.clock, session, layout, state.estimatedMs, {
+      const counts = await countJobsBy(sessions.clock, session, state, state.estimatedMs, {
         signal,
       })
       const { waiting, delayed, oldestWaitingMs = 0 } = counts

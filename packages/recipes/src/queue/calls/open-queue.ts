@@ -14,6 +14,8 @@ import { controlOf } from './queue-control.ts'
 import { QueueLinks } from './queue-link.ts'
 import { QueueLayout } from '../format/layout.ts'
 import { listedJobOf, locateJob } from '../reading/jobs.ts'
+import { attachedTailTable } from '../tail/attached-tables.ts'
+import { Tail } from '../tail/tail.ts'
 import type { ListedJob, QueueControl, SignalOptions } from '../types.ts'
 import { ifStill, removeJob, retryJob, type SeenJob } from '../writing/changes.ts'
 
@@ -54,6 +56,8 @@ export async function openQueue(
     sessions: sessionsOf(session, systemClock, systemEntropy),
     lastSample: new LastSample(systemClock),
     onError: () => undefined,
+    tailTable: attachedTailTable(session),
+    isTool: true,
   })
   const link = links.of(decodeName(path.slice(path.lastIndexOf('/') + 1)), path)
   return {
@@ -77,7 +81,14 @@ export function findJob(
 ): Promise<ListedJob | undefined> {
   const layout = new QueueLayout(path)
   return new Deadline(call, systemClock, `finding a job of ${path}`).during(async ({ signal }) => {
-    const reading = { session, layout, clock: systemClock, nowMs, signal }
+    const reading = {
+      session,
+      layout,
+      tail: Tail.at(session, layout),
+      clock: systemClock,
+      nowMs,
+      signal,
+    }
     const found = await locateJob(reading, id, 'local')
     return found && listedJobOf(found.batch, found.job, nowMs)
   })

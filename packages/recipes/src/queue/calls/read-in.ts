@@ -11,14 +11,16 @@ export function readIn<T>(
   task: (reading: Reading) => Promise<T>,
   group?: string,
 ): Promise<T> {
-  const { layout, host } = state
+  const { layout, tail, host } = state
   const { sessions } = host
   const reading = inSession(sessions, signal, async (session) => {
-    const own = { session, layout, clock: sessions.clock, signal }
+    const own = { session, layout, tail, clock: sessions.clock, signal }
     if (group === undefined) return task({ ...own, nowMs: state.estimatedMs })
     await session.sync({ signal })
-    const { groups } = await writer.directory.view(session, signal)
-    const batches = [...(groups.get(group)?.batches ?? [])]
+    const batches = async (): Promise<string[]> => {
+      const { groups } = await writer.directory.view(session, signal)
+      return [...(groups.get(group)?.batches ?? [])]
+    }
     return task({ ...own, nowMs: state.estimatedMs, group: { name: group, batches } })
   })
   // Reject with the signal's reason, so that a timeout is reported as `TIMEOUT`. The read would say `ABORTED`.

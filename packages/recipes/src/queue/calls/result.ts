@@ -1,13 +1,18 @@
 /** Waits for the result of a job, for `run`. */
-import { CoordinationError } from '@conclave/core'
+import { CoordinationError, type Watch } from '@conclave/core'
 import { after, link } from '../../support/abort-signals.ts'
+import { withRealTimers } from '../../support/clock.ts'
 import { unpackValue } from '../../support/encoding/message-pack.ts'
 import { endWatch } from '../../support/ownership/ownership.ts'
 import { formatPlace, type JobPlace } from '../format/layout.ts'
 import { jobFailedError } from '../job-failed.ts'
 import { dueMsOf, isClaimable, isFinished } from '../life/phase.ts'
 import { jobIn, locateJob, type LocatedJob, type Reading } from '../reading/jobs.ts'
+import { TailUnusable } from '../tail/tail.ts'
 import type { PlacedJob } from '../writing/changes.ts'
+
+/** The pause before a job is looked for again, while the table of its queue's tail fails. */
+const unusableMs = 1_000
 
 /** Follows the job, and then those that replace it. `what` names the queue, and `onRead` gets the size of the result. */
 export async function resultOf(
@@ -37,7 +42,7 @@ export async function resultOf(
       }
     }
     // Any other job that has the id by now has nothing to do with this call.
-    const successor = await locateJob(reading, id)
+    const successor = await patiently(reading, () => locateJob(reading, id))
     if (successor?.job.origin !== origin || formatPlace(successor.place) === formatPlace(place))
       throw goneError(added, what)
     place = successor.place
@@ -67,13 +72,23 @@ export async function* statesOf(
   now?: () => number,
 ): AsyncGenerator<LocatedJob, void> {
   const { session, layout, clock, signal } = reading
-  const changes = session.watch(layout.batch(place.batch), { signal, highWaterMark: 1 })
+  /** Each watch, with its next change if that has been asked for. */
+  const watches = new Map<Watch, Promise<readonly [Watch, boolean | undefined]> | undefined>()
+  const watch = (path: string): Promise<unknown> => {
+    watches.set(session.watch(path, { signal, highWaterMark: 1 }), undefined)
+    return session.sync({ signal })
+  }
   try {
-    await session.sync({ signal })
-    for (let next: ReturnType<typeof changes.next> | undefined; ;) {
-      const found = await jobIn(reading, place)
+    await watch(layout.batch(place.batch))
+    for (;;) {
+      const found = await patiently(reading, () => jobIn(reading, place))
       if (found === undefined) return
       const { job, batch } = found
+      // A transaction that changes an awaited job of the table touches this path too.
+      if (batch.stage !== undefined && watches.size === 1) {
+        await watch(layout.arrival(place.batch))
+        continue
+      }
       const leftMs = now && isClaimable(job) ? dueMsOf(job, batch.createdMs) - now() : 0
       yield found
       if (job.fate !== undefined || isFinished(job)) return
@@ -81,15 +96,28 @@ export async function* statesOf(
       const due = new Promise<undefined>(
         (resolve) => leftMs > 0 && after(clock, leftMs, timer, () => resolve(undefined)),
       )
-      const change = await Promise.race([(next ??= changes.next()), due]).finally(() =>
-        timer.abort(undefined),
-      )
-      if (change !== undefined) next = undefined
-      if (change?.done !== true) continue
+      for (const [one, next] of watches)
+        watches.set(one, next ?? one.next().then(({ done }) => [one, done] as const))
+      const [changed, isDone] =
+        (await Promise.race([...watches.values(), due]).finally(() => timer.abort(undefined))) ?? []
+      if (changed !== undefined) watches.set(changed, undefined)
+      if (isDone !== true) continue
       signal.throwIfAborted()
       throw session.alive.reason ?? new CoordinationError('SESSION_CLOSED', 'the session is closed')
     }
   } finally {
-    endWatch(changes)
+    for (const one of watches.keys()) endWatch(one)
+  }
+}
+
+/** A wait for a job outlasts an outage of the table, as it does one of the ensemble. */
+async function patiently<T>({ clock, tail, signal }: Reading, read: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await read()
+    } catch (error) {
+      if (!(error instanceof TailUnusable) || tail.table === undefined) throw error
+    }
+    await withRealTimers(clock).sleep(unusableMs, signal)
   }
 }

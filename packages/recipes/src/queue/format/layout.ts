@@ -9,6 +9,8 @@
  *     data/7/BATCH-AT.data    the data of one job after `update`, and `.result` its result
  *     data/7/BATCH-AT.0        the first entry of the step log that a job has begun at this place (step-log.ts)
  *     ids/7/ID                 the place of the job that holds an id
+ *     arrivals/BATCH           a batch on its way to the table of the tail; its data and ids are as above
+ *     tail, tail/change        what the queue has in that table (../tail/tail-record.ts)
  *     workers/WORKER           ephemeral: a worker in one session
  *     writers/ID               a writer's receipt, with its share of the size (table/receipt.ts)
  *     usage                    what counts against `maxRunning` and `rate` (usage.ts)
@@ -45,6 +47,9 @@ export class QueueLayout {
   readonly writers: string
   readonly usage: string
   readonly clock: string
+  readonly arrivals: string
+  readonly tail: string
+  readonly tailChange: string
 
   constructor(root: string) {
     this.root = root
@@ -56,6 +61,9 @@ export class QueueLayout {
     this.writers = `${root}/writers`
     this.usage = `${root}/usage`
     this.clock = `${root}/clock`
+    this.arrivals = `${root}/arrivals`
+    this.tail = `${root}/tail`
+    this.tailChange = `${root}/tail/change`
   }
 
   /** Returns the znodes below the root of a new queue, parents first. Writers create the buckets. */
@@ -65,6 +73,10 @@ export class QueueLayout {
 
   batch(name: string): string {
     return `${this.jobs}/${bucketOf(name)}/${name}`
+  }
+
+  arrival(name: string): string {
+    return `${this.arrivals}/${name}`
   }
 
   data(batch: string): string {

@@ -39,7 +39,7 @@ export interface QueueKeep {
 export interface QueueLimits {
   /**
    * The size from which `add` rejects with `LIMIT_EXCEEDED`, in bytes. A job counts 600 bytes, and its data, id, key,
-   * error and result. Default: 67,108,864 (64 MiB).
+   * error and result. Default: 67,108,864 (64 MiB), and on PostgreSQL up to 4 GiB more wait in the database.
    */
   readonly maxBytes?: number | undefined
   /** The maximum number of jobs that run at a time in all processes. `Infinity` removes a stored limit. Default: no limit. */
@@ -78,6 +78,10 @@ export interface Settings extends Limits {
   readonly overridden: readonly string[]
   /** Set once a group has had rules of its own (group-rules.ts); `caps` if those have had `maxBytes`. */
   readonly groupRules?: RulesKind | undefined
+  /** True from the opening of a tail until all its jobs are in memory. */
+  readonly hasTail?: true | undefined
+  /** True if that tail has opened under the default of `maxBytes`. */
+  readonly isTailByDefault?: true | undefined
 }
 
 export const limitKeys = ['maxBytes', 'maxRunning', 'rate', 'perGroup', 'keep'] as const
@@ -101,7 +105,7 @@ export function isSetUp(root: ReadResult | undefined): root is ReadResult {
 
 export function formatSettings(settings: Settings): string {
   const { format, maxBytes, maxRunning, rate, perGroup, keep, isPaused, lifted } = settings
-  const { overridden, groupRules } = settings
+  const { overridden, groupRules, hasTail, isTailByDefault } = settings
   return JSON.stringify({
     format,
     maxBytes,
@@ -113,6 +117,8 @@ export function formatSettings(settings: Settings): string {
     ...(lifted.length > 0 && { lifted }),
     ...(overridden.length > 0 && { overridden }),
     groupRules,
+    hasTail,
+    isTailByDefault,
   })
 }
 
@@ -139,6 +145,16 @@ export function withOptions(stored: Settings, options: QueueLimits, isWorker: bo
 export function withOverrides(stored: Settings, limits: QueueLimits): Settings {
   const overridden = [...new Set([...stored.overridden, ...Object.keys(limits)])].sort()
   return { ...withOptions(stored, limits, true), overridden }
+}
+
+/**
+ * Returns true if the user has chosen `maxBytes`, and may rely on its refusals. Every release stores the default too, so only another
+ * value shows that. One that was raised beside a long backlog is to make room, and must not refuse all jobs.
+ */
+export function hasBackpressure({ maxBytes, isTailByDefault }: Settings): boolean {
+  return isTailByDefault
+    ? maxBytes < defaultSettings.maxBytes
+    : maxBytes !== defaultSettings.maxBytes
 }
 
 /** Returns true if an add has to know the size of its group. */

@@ -39,7 +39,7 @@ export class BatchNames {
   ): Promise<BatchNames> {
     const names = new BatchNames(order)
     if (group !== undefined) {
-      names.#add(group.batches.filter(isWanted).sort())
+      names.#add((await group.batches()).filter(isWanted).sort())
       return names
     }
     const childrenOf = async (path: string, read?: 'linearizable'): Promise<readonly string[]> =>

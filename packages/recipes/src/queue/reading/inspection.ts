@@ -4,16 +4,32 @@ import { childPath, parseSize, sumOf } from '@conclave/core/internal'
 import { scanned } from '../../support/calls/scanned.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { decodeName } from '../../support/encoding/names.ts'
-import { weightOf, type JobBatch } from '../format/job-batch.ts'
+import { batchWeightOf, type JobBatch } from '../format/job-batch.ts'
 import { QueueLayout } from '../format/layout.ts'
-import { defaultSettings, isSetUp, parseSettings, type Settings } from '../format/settings.ts'
+import {
+  defaultSettings,
+  isSetUp,
+  hasBackpressure,
+  parseSettings,
+  type Settings,
+} from '../format/settings.ts'
 import { dueMsOf, isRetrying, stateOf } from '../life/phase.ts'
+import { tailLimits } from '../tail/tail-record.ts'
+import type { RowCounts } from '../tail/tail-table.ts'
+import { Tail } from '../tail/tail.ts'
 import type { GroupCounts, QueueCounts } from '../types.ts'
 import { forEachBatch } from './batches.ts'
 import { groupWeightOf } from './group-directory.ts'
 import { readRulesOf } from './group-rules.ts'
 import { forEachOwnBatch, type Reading } from './jobs.ts'
 import { measureGroups } from './lanes.ts'
+import { countTail } from './tail-counts.ts'
+
+/** Gets what a count has found, for further statistics. */
+export interface CountListener {
+  readonly onBatch: (batch: JobBatch) => void
+  readonly onRows: (rows: RowCounts) => void
+}
 
 /** Returns the queues of the processes that have joined at `group`, such as `/shop`, sorted by path. */
 export async function findQueues(
@@ -35,9 +51,12 @@ export function countJobs(
   path: string,
   nowMs: number,
   options?: ReadOptions,
-  onBatch?: (batch: JobBatch) => void,
+  listener?: CountListener,
 ): Promise<QueueCounts> {
-  return countJobsBy(systemClock, source, new QueueLayout(path), nowMs, options, onBatch)
+  const layout = new QueueLayout(path)
+  // An overview must not fail for the table of one queue.
+  const queue = { layout, tail: Tail.at(source, layout), mayEstimate: true }
+  return countJobsBy(systemClock, source, queue, nowMs, options, listener)
 }
 
 /** Returns how many jobs of the queue at `path` were ever done, kept or not. It reads only the writers' receipts. */
@@ -54,40 +73,60 @@ export async function countDoneJobs(
 export async function countJobsBy(
   clock: Clock,
   source: ZnodeSource,
-  layout: QueueLayout,
+  {
+    layout,
+    tail,
+    mayEstimate,
+  }: Pick<Reading, 'layout' | 'tail'> & { readonly mayEstimate?: boolean },
   nowMs: number,
   options: ReadOptions | undefined,
-  onBatch?: (batch: JobBatch) => void,
+  listener?: CountListener,
 ): Promise<QueueCounts> {
   const signal = options?.signal
   const [root] = await scanned(source, layout.root, 'node', options)
-  const { isPaused, maxBytes } = settingsIn(root, layout)
+  const settings = settingsIn(root, layout)
   const tally = new Tally(nowMs)
   if (isSetUp(root)) {
     tally.bytes = await measureGroups(source, layout, { signal })
-    await forEachBatch(source, layout, { clock, signal }, (batch) => {
-      onBatch?.(batch)
+    const add = (batch: JobBatch): void => {
+      listener?.onBatch(batch)
       tally.add(batch)
-      tally.bytes += batch.jobs.reduce((sum, job) => sum + weightOf(job), batch.bytes)
+      tally.bytes += batchWeightOf(batch)
+    }
+    const inTail =
+      settings.hasTail && (await countTail(source, tail, { nowMs, mayEstimate, signal }))
+    if (inTail?.rows !== undefined) {
+      listener?.onRows(inTail.rows)
+      tally.addRows(inTail.rows, 'bytes')
+    }
+    inTail?.arrivals.forEach(add)
+    await forEachBatch(source, layout, { clock, signal }, (batch) => {
+      if (inTail?.includes(batch) !== true) add(batch)
     })
   }
   const { bytes, ...counts } = tally.counts()
   return {
     ...counts,
-    isPaused,
+    isPaused: settings.isPaused,
     workers: await countWorkers(source, layout, signal),
     bytes,
-    maxBytes,
+    maxBytes: capacityOf(settings),
   }
 }
 
 /** Counts the jobs of the group that a read concerns. */
 export async function countGroup(reading: Reading, group: string): Promise<GroupCounts> {
-  const { session, layout, nowMs, signal } = reading
+  const { session, layout, tail, nowMs, signal } = reading
   const tally = new Tally(nowMs)
-  await forEachOwnBatch(reading, (batch) => {
+  const add = (batch: JobBatch): void => {
     tally.add(batch)
     tally.bytes += batch.jobs.reduce((sum, job) => sum + groupWeightOf(job), 0)
+  }
+  const inTail = await countTail(session, tail, { nowMs, group, signal })
+  if (inTail?.rows !== undefined) tally.addRows(inTail.rows, 'groupBytes')
+  inTail?.arrivals.filter(({ jobs }) => jobs[0]?.group === group).forEach(add)
+  await forEachOwnBatch(reading, (batch) => {
+    if (inTail?.includes(batch) !== true) add(batch)
   })
   const settings = settingsIn(await session.find(layout.root, { signal }), layout)
   const own = await readRulesOf(session, layout, group, { signal })
@@ -96,10 +135,16 @@ export async function countGroup(reading: Reading, group: string): Promise<Group
     ...tally.counts(),
     isPaused: own.isPaused ?? settings.isPaused,
     workers: await countWorkers(session, layout, signal),
-    maxBytes: Math.min(limits.maxBytes ?? Infinity, settings.maxBytes),
+    maxBytes: Math.min(limits.maxBytes ?? Infinity, capacityOf(settings)),
     limits,
     hasOwnLimits: own.limits !== undefined,
   }
+}
+
+/** Returns the size from which an add is refused. */
+function capacityOf(settings: Settings): number {
+  const { maxBytes, hasTail } = settings
+  return hasTail && !hasBackpressure(settings) ? maxBytes + tailLimits.maxBytes : maxBytes
 }
 
 function settingsIn(root: ReadResult | undefined, layout: QueueLayout): Settings {
@@ -129,6 +174,8 @@ class Tally {
     done: 0,
   }
   readonly #waitingByGroup = new Map<string, number>()
+  /** The groups with waiting rows that are too small to be listed. */
+  #unlistedGroupCount = 0
   #oldestMs = Infinity
 
   constructor(nowMs: number) {
@@ -149,12 +196,23 @@ class Tally {
     }
   }
 
+  /** Call this before `add`. */
+  addRows({ total, groups, waitingGroups }: RowCounts, size: 'bytes' | 'groupBytes'): void {
+    this.#counts.waiting += total.waiting
+    this.#counts.delayed += total.delayed
+    this.#oldestMs = total.oldestMs ?? Infinity
+    this.bytes += total[size]
+    for (const [group, { waiting }] of groups)
+      if (waiting > 0) this.#waitingByGroup.set(group, waiting)
+    this.#unlistedGroupCount = waitingGroups - this.#waitingByGroup.size
+  }
+
   counts(): Omit<QueueCounts, 'isPaused' | 'workers' | 'maxBytes'> {
     const [counts, byGroup] = [this.#counts, this.#waitingByGroup]
     return {
       ...counts,
       oldestWaitingMs: counts.waiting === 0 ? undefined : Math.max(0, this.#nowMs - this.#oldestMs),
-      waitingGroups: byGroup.size,
+      waitingGroups: byGroup.size + this.#unlistedGroupCount,
       largestGroup: byGroup.values().reduce((most, count) => Math.max(most, count), 0),
       bytes: this.bytes,
     }

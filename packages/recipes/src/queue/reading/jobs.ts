@@ -7,6 +7,7 @@ import { unpackValue } from '../../support/encoding/message-pack.ts'
 import { holdsId, idOf, jobAt, type Job, type JobBatch } from '../format/job-batch.ts'
 import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
 import { dueMsOf, stateOf } from '../life/phase.ts'
+import type { Tail } from '../tail/tail.ts'
 import type { ListedJob, StoredJob } from '../types.ts'
 import {
   batchesPerRead,
@@ -17,17 +18,19 @@ import {
   readIds,
   yieldToEventLoop,
 } from './batches.ts'
+import { findBatchInTail, findDataInTable, findIdInTail } from './tail-batches.ts'
 
 /** What a read needs. */
 export interface Reading {
   readonly session: Session
   readonly layout: QueueLayout
+  readonly tail: Tail
   readonly clock: Clock
   /** The leader's time. */
   readonly nowMs: number
   readonly signal: AbortSignal
-  /** Set if the read concerns one group: its name, and those of the batches that have its jobs. */
-  readonly group?: { readonly name: string; readonly batches: readonly string[] } | undefined
+  /** Set if the read concerns one group: its name, and a way to those of the batches in memory that have its jobs. */
+  readonly group?: { readonly name: string; readonly batches: () => Promise<string[]> } | undefined
 }
 
 export interface LocatedJob {
@@ -44,7 +47,9 @@ export async function locateJob(
 ): Promise<LocatedJob | undefined> {
   const { session, layout, signal } = reading
   for (let missed: string | undefined; ;) {
-    const held = (await readIds(session, layout, [id], { read, signal })).get(id)
+    const held =
+      (await readIds(session, layout, [id], { read, signal })).get(id) ??
+      (await findIdInTail(reading, id))
     const place = held ?? parsePlace(id)
     const found = place && (await jobIn(reading, place))
     if (held === undefined) return holdsId(found?.job) ? undefined : found
@@ -55,11 +60,11 @@ export async function locateJob(
   }
 }
 
-export async function jobIn(
-  { session, layout, signal }: Reading,
-  place: JobPlace,
-): Promise<LocatedJob | undefined> {
-  const batch = (await readBatches(session, layout, [place.batch], { signal })).get(place.batch)
+export async function jobIn(reading: Reading, place: JobPlace): Promise<LocatedJob | undefined> {
+  const { session, layout, signal } = reading
+  const batch =
+    (await readBatches(session, layout, [place.batch], { signal })).get(place.batch) ??
+    (await findBatchInTail(reading, place.batch))
   const job = jobAt(batch?.jobs, place.at)
   return batch && job && { place, batch, job }
 }
@@ -76,20 +81,29 @@ export async function getJob(reading: Reading, id: string): Promise<StoredJob | 
   }
 }
 
-/** Reads the data and the result of a job. Returns `undefined` if they are gone. */
+/** Reads the data and the result of a job. Returns `undefined` if they are gone. `dataZxid` changes with each `update`. */
 export async function withValues(
-  { session, layout, signal }: Reading,
-  { place, job }: LocatedJob,
+  reading: Reading,
+  { place, batch, job }: LocatedJob,
   listed: ListedJob,
 ): Promise<{ job: StoredJob; dataZxid: number } | undefined> {
+  const { session, layout, signal } = reading
   if (job.isTombstone === true) return undefined
+  if (batch.stage === 'table') {
+    const all = await findDataInTable(reading, batch.name)
+    const stored = all && { ...listed, data: unpackValue(dataIn(all, job)), result: undefined }
+    return stored && { job: stored, dataZxid: 0 }
+  }
   const paths = [dataPathOf(layout, place, job), layout.attachment(place, 'result')]
   const [data, result] = await findEach(session, paths, { signal })
   if (data === undefined || (job.resultBytes !== undefined && result === undefined))
     return undefined
   const value = job.state === 'done' && result ? unpackValue(result.data) : undefined
   const values = { data: unpackValue(dataIn(data.data, job)), result: value }
-  return { job: { ...listed, ...values }, dataZxid: data.stat.mzxid }
+  return {
+    job: { ...listed, ...values },
+    dataZxid: job.dataBytes === undefined ? 0 : data.stat.mzxid,
+  }
 }
 
 export function listedJobOf(
@@ -121,21 +135,19 @@ export function listedJobOf(
   }
 }
 
-/** Calls back with each batch that a read concerns. For a group, it has only the jobs of that. */
+/** Calls back with each batch in memory that a read concerns. For a group, it has only the jobs of that. */
 export async function forEachOwnBatch(
   reading: Reading,
   onBatch: (batch: JobBatch) => void,
 ): Promise<void> {
   const { session, layout, clock, signal, group } = reading
   if (group === undefined) return forEachBatch(session, layout, reading, onBatch)
-  for (let from = 0; from < group.batches.length; from += batchesPerRead) {
+  const names = await group.batches()
+  for (let from = 0; from < names.length; from += batchesPerRead) {
     if (from > 0) await yieldToEventLoop(clock)
-    const some = await readBatches(
-      session,
-      layout,
-      group.batches.slice(from, from + batchesPerRead),
-      { signal },
-    )
+    const some = await readBatches(session, layout, names.slice(from, from + batchesPerRead), {
+      signal,
+    })
     for (const batch of some.values())
       if (batch !== undefined)
         onBatch({ ...batch, jobs: batch.jobs.filter((job) => job.group === group.name) })

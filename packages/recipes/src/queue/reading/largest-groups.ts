@@ -3,6 +3,7 @@ import type { GroupRules } from '../format/group-rules.ts'
 import type { JobBatch } from '../format/job-batch.ts'
 import type { QueueGroupLimits } from '../format/settings.ts'
 import { dueMsOf, stateOf } from '../life/phase.ts'
+import type { RowCounts } from '../tail/tail-table.ts'
 
 const largestCount = 100
 
@@ -42,6 +43,12 @@ export class LargestGroups {
       counts[state] += 1
       if (state === 'waiting') counts.oldestMs = Math.min(counts.oldestMs, dueMsOf(job, createdMs))
     }
+  }
+
+  /** Call this before `add`. */
+  addRows({ groups }: RowCounts): void {
+    for (const [group, { waiting, delayed, oldestMs = Infinity }] of groups)
+      this.#counts.set(group, { ...noJobs, waiting, delayed, oldestMs })
   }
 
   /** Returns the 100 largest groups, and all that are paused or have their own limits, the largest first. */

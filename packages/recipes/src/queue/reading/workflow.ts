@@ -9,6 +9,7 @@ import type { RecordedError } from '../../support/recorded-error.ts'
 import { parseFamily, parseOutcome, type ParentLink } from '../format/family.ts'
 import { QueueLayout } from '../format/layout.ts'
 import { parseEntry, type StepLog } from '../format/step-log.ts'
+import { Tail } from '../tail/tail.ts'
 import type { ListedJob, QueueJobState } from '../types.ts'
 import { readBatches } from './batches.ts'
 import { listedJobOf, locateJob, type Reading } from './jobs.ts'
@@ -60,8 +61,9 @@ export function findWorkflow(
   call: Call,
 ): Promise<Workflow | undefined> {
   const layout = new QueueLayout(path)
+  const tail = Tail.at(session, layout)
   return new Deadline(call, systemClock, `reading a job of ${path}`).during(({ signal }) =>
-    readWorkflow({ session, layout, clock: systemClock, nowMs, signal }, id),
+    readWorkflow({ session, layout, tail, clock: systemClock, nowMs, signal }, id),
   )
 }
 

@@ -100,7 +100,9 @@ function isTooLate({ waits, timeouts }: StepLog, digest: string, nowMs: number):
 
 function makeRoom(draft: Draft, entry: Uint8Array, context: ChangeContext) {
   const bytes = context.bytes + draft.growth.bytes + entry.length + entryOverheadBytes
-  return bytes > context.maxBytes ? context.makeRoom(bytes - context.maxBytes) : 'made'
+  // A queue with a tail is full most of the time.
+  const maxBytes = (context.tail === undefined ? 1 : 2) * context.maxBytes
+  return bytes > maxBytes ? context.makeRoom(bytes - maxBytes) : 'made'
 }
 
 function refusalOf(log: StepLog, entry: Uint8Array, what: string): CoordinationError | undefined {

@@ -57,6 +57,11 @@ export class FinishedJobs {
   readonly #sparse = new TransientSet<string>()
   readonly #history = sizeOf([])
 
+  /** What an eviction of all history would free. */
+  get evictableBytes(): number {
+    return this.#history.evictableBytes
+  }
+
   get hasSparse(): boolean {
     return this.#sparse.size > 0
   }

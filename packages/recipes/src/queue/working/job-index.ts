@@ -22,6 +22,7 @@ import {
 import { isQuarantined } from '../life/attempts.ts'
 import { dueMsOf, isClaimable, isClaimed, isDelayed, isFinished } from '../life/phase.ts'
 import type { RulesCopy } from '../reading/group-rules.ts'
+import { Stock } from '../refill/stock.ts'
 import { LogSizes } from '../steps/log-sizes.ts'
 import { FinishedJobs } from './finished-jobs.ts'
 import { KeyLines, type InLines } from './key-lines.ts'
@@ -70,12 +71,14 @@ function startsBefore(a: Entry, b: Entry): boolean {
 export class JobIndex {
   readonly finished = new FinishedJobs()
   readonly logSizes = new LogSizes()
+  readonly stock = new Stock()
   /** Orders the jobs that have a group. */
   readonly groups: GroupIndex
   readonly #times: Times
   readonly #owner: IndexOwner
   readonly #entries = new TransientMap<string, Entry>()
-  readonly #deleted = new Set<string>()
+  /** The `czxid` of each. A batch can come from the tail a second time, if the database has lost commits. */
+  readonly #deleted = new Map<string, number>()
   readonly #own = new Heap(startsBefore)
   readonly #foreign = new Heap(startsBefore)
   readonly #quarantined = new Heap(startsBefore)
@@ -131,7 +134,9 @@ export class JobIndex {
     const entry = this.#entries.get(name)
     if (batch === undefined) this.#delete(name, entry)
     else if (entry === undefined) {
-      if (!this.#deleted.has(name)) this.#setJobs(this.#add(batch), batch.jobs)
+      if (batch.czxid <= (this.#deleted.get(name) ?? -1)) return
+      this.#deleted.delete(name)
+      this.#setJobs(this.#add(batch), batch.jobs)
     } else if (batch.mzxid >= entry.batch.mzxid) {
       entry.batch = batch
       this.#setJobs(entry, batch.jobs)
@@ -139,8 +144,8 @@ export class JobIndex {
   }
 
   /** Returns true if the index has this state of a batch or a later one, so that it need not be parsed. */
-  knows(name: string, mzxid: number): boolean {
-    return (this.batch(name)?.mzxid ?? -1) >= mzxid || this.#deleted.has(name)
+  knows(name: string, { czxid, mzxid }: Pick<JobBatch, 'czxid' | 'mzxid'>): boolean {
+    return (this.batch(name)?.mzxid ?? -1) >= mzxid || czxid <= (this.#deleted.get(name) ?? -1)
   }
 
   /** Notes a state that this process has read or written, perhaps ahead of the watch. */
@@ -250,9 +255,9 @@ export class JobIndex {
     if (this.#deleted.size === maxDeletedCount) {
       const newer = [...this.#deleted].slice(maxDeletedCount / 2)
       this.#deleted.clear()
-      for (const one of newer) this.#deleted.add(one)
+      for (const one of newer) this.#deleted.set(...one)
     }
-    this.#deleted.add(name)
+    this.#deleted.getOrInsert(name, entry?.batch.czxid ?? Infinity)
     if (entry === undefined) return
     this.#entries.delete(name)
     entry.batch = { ...entry.batch, jobs: [] }
@@ -296,6 +301,7 @@ export class JobIndex {
     this.#delayed.toggle(entry, delayedMs !== Infinity)
     this.#quarantined.toggle(entry, hasQuarantined)
     this.groups.set(entry, grouped && byDueTime(grouped, createdMs), localMs)
+    if (entry.batch.moved !== undefined) this.stock.set(entry.batch, this.#readyJobs(entry))
   }
 
   /** Goes by what is stored, since an end that is only assumed may still need its claim. */

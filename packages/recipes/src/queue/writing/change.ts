@@ -7,6 +7,7 @@ import type { RulesKind } from '../format/settings.ts'
 import type { Draft } from './draft.ts'
 import type { Room } from './evictor.ts'
 import type { GroupRoom } from './group-room.ts'
+import type { TailAnswer } from './tail-opener.ts'
 
 /** What a change returns if it has done nothing, and must be applied to the next draft. */
 export const deferred = Symbol('deferred')
@@ -43,8 +44,22 @@ export interface Reads {
   readonly format?: Urgency | undefined
   /** Asks for a queue that is set up for such rules of groups. */
   readonly groupRules?: RulesKind | undefined
-  /** True if it adds a job with a group. It may then need the sizes of the groups. */
-  readonly groupSizes?: boolean
+  /** The groups of the jobs that it adds. It may need their sizes. */
+  readonly groups?: readonly string[]
+  /** Asks for the tail record. `adds` may add arrivals, and `arrivals` has the transaction take them. */
+  readonly tail?: 'record' | 'adds' | 'arrivals' | undefined
+  /** The rows of the tail with these names, and their data. */
+  readonly rows?: readonly string[]
+}
+
+/** What a change can know of an open tail. */
+export interface TailContext {
+  /** Those of its record. */
+  readonly number: number
+  readonly token: string
+  readonly bytes: number
+  /** Returns the data of a row, if the change reads that and the table has it. */
+  readonly dataOf: (name: string) => Uint8Array | undefined
 }
 
 /** What a change can know beside the draft. */
@@ -52,6 +67,8 @@ export interface ChangeContext {
   /** Such as `queue mails`. */
   readonly what: string
   readonly maxBytes: number
+  /** True if `maxBytes` refuses a producer's jobs, although a tail could take them. */
+  readonly hasBackpressure: boolean
   readonly hasLatestFormat: boolean
   readonly groupRules: RulesKind | undefined
   /** Set if groups have caps, or if the queue has groups and is nearly full. */
@@ -68,4 +85,8 @@ export interface ChangeContext {
   readonly makeRoom: (bytes: number) => Room
   /** Returns false if the limits may have been raised, which the next pass knows. A refusal writes nothing, so no conflict would show that. */
   readonly confirmLimits: () => boolean
+  /** Set while new jobs go to the tail. */
+  readonly tail: TailContext | undefined
+  /** Asks for a tail, because the queue is full. */
+  readonly requestTail: () => TailAnswer
 }

@@ -11,6 +11,8 @@ const maxBackoffMs = 16
 const maxUnexplainedCount = 100
 
 export class Conflicts {
+  /** The znodes that this row of conflicts has found to exist. */
+  readonly existing = new Set<string>()
   #count = 0
   #unexplainedCount = 0
   #skipsClaims = false
@@ -27,11 +29,18 @@ export class Conflicts {
     return this.#count > promptCount && this.#unexplainedCount === 0
   }
 
+  /** True if the last conflict was about a znode that exists or is missing, and not about a version. */
+  get hasMetZnode(): boolean {
+    return this.#unexplainedCount > 0
+  }
+
   /** Notes a refusal. Returns true if it is a conflict that fresh reads can resolve. */
   isWorthRetry(error: unknown): boolean {
     if (!isConflict(error)) return false
     this.#count += 1
     const { code, path } = error as CoordinationError
+    if (code === 'NODE_EXISTS') this.existing.add(path ?? '')
+    else this.existing.delete(path ?? '')
     // A lost race for a fence shows as a missing znode, which is another one each time.
     const hasFenceMoved =
       path !== this.#lastPath &&
@@ -60,6 +69,7 @@ export class Conflicts {
   }
 
   reset(): void {
+    if (this.existing.size > 0) this.existing.clear()
     this.#hasDroppedClaims = false
     this.#count = this.#unexplainedCount = 0
   }

@@ -7,7 +7,7 @@ import type { Session } from '@conclave/core'
 import { weightOf, type JobBatch, type JobRecord } from '../format/job-batch.ts'
 import type { JobPlace } from '../format/layout.ts'
 import { isHistory } from '../life/phase.ts'
-import { evictableMsOf, evicted } from '../life/retention.ts'
+import { evictableMsOf, evicted, idExpiryOf, tombstoneOf } from '../life/retention.ts'
 import { transitions } from '../life/transitions.ts'
 import type { QueueState } from '../queue-state.ts'
 import { batchesPerRead, forEachBatch } from '../reading/batches.ts'
@@ -27,6 +27,8 @@ interface Candidate {
 }
 
 export class Evictor {
+  /** The size of the ids that the last scan has found to stay. */
+  keptBytes = 0
   readonly #state: QueueState
   /** The next to go first. */
   #candidates: Candidate[] = []
@@ -97,9 +99,13 @@ export class Evictor {
     if (!clock.isKnown(session)) await clock.learn(session)
     const { localMs: beganMs, earliestMs } = clock
     const found: Candidate[] = []
+    let keptBytes = 0
     await forEachBatch(session, layout, { clock: host.sessions.clock }, (batch) => {
       found.push(...candidatesIn(batch, earliestMs))
+      for (const job of batch.jobs)
+        if (idExpiryOf(job) > earliestMs) keptBytes += weightOf(tombstoneOf(job))
     })
+    this.keptBytes = keptBytes
     found.sort((a, b) => Number(b.isHistory) - Number(a.isHistory) || a.sinceMs - b.sinceMs)
     this.#candidates = found.slice(0, scanning.maxCount)
     this.#moreBytes = bytesOf(found.slice(scanning.maxCount))

@@ -2,11 +2,11 @@
 import { Buffer } from 'node:buffer'
 import type { Bytes, Stat, Transaction } from '@conclave/core'
 import { rulesFenceName } from '../format/group-rules.ts'
-import { formatBatch, type JobBatch } from '../format/job-batch.ts'
+import { formatBatch, type JobBatch, type Stage } from '../format/job-batch.ts'
 import { fenceName, laneName } from '../format/lanes.ts'
 import { formatPlace, type QueueLayout } from '../format/layout.ts'
 import type { Batches } from '../reading/batches.ts'
-import type { Draft } from './draft.ts'
+import type { Draft, DraftedBatch } from './draft.ts'
 
 /**
  * Marks a transaction as backlog, so that the leader spares the reserves of its memory. The mark is a second check
@@ -18,10 +18,34 @@ export function markAsBacklog(txn: Transaction, root: string): void {
 
 /** Yields the paths of the znodes that the draft creates, as far as their buckets may be missing. */
 export function* createdPaths(layout: QueueLayout, draft: Draft): Generator<string> {
-  for (const { name, stored, jobs } of draft.batches.values())
-    if (stored === undefined && jobs.length > 0) yield* [layout.batch(name), layout.data(name)]
+  for (const { name, stored, stage, jobs } of draft.batches.values()) {
+    const isNew = stored === undefined || stored.stage !== stage
+    if (!isNew || jobs.length === 0 || stage === 'table') continue
+    yield layout.data(name)
+    if (stage === undefined) yield layout.batch(name)
+  }
   for (const [id, { wasStored, value }] of draft.ids)
     if (!wasStored && value !== undefined) yield layout.id(id)
+  // The log of a job in the tail can be the first znode of its bucket.
+  for (const { log, index, wasStored, value } of draft.entries.values())
+    if (!wasStored && value !== undefined) yield layout.entry(log, index)
+}
+
+/**
+ * Deletes those of the `existing` znodes that the draft creates as entries. If the transaction passes its checks, no log has them: the
+ * database has lost the commit in which a row got a signal.
+ */
+export function deleteStrayEntries(
+  txn: Transaction,
+  layout: QueueLayout,
+  draft: Draft,
+  existing: ReadonlySet<string>,
+): void {
+  if (existing.size === 0) return
+  for (const { log, index, wasStored, value } of draft.entries.values()) {
+    const path = layout.entry(log, index)
+    if (!wasStored && value !== undefined && existing.has(path)) txn.delete(path)
+  }
 }
 
 /**
@@ -34,19 +58,16 @@ export function addOperations(
   draft: Draft,
 ): (commit: Stat) => Batches {
   const textSizes = new Map<string, number>()
-  for (const batch of draft.batches.values()) {
-    const { name, stored, bytes, jobs, data } = batch
-    if (jobs.length > 0) {
-      const text = Buffer.from(formatBatch(batch))
-      textSizes.set(name, text.length)
-      if (stored) txn.set(layout.batch(name), text, stored.version)
-      else txn.create(layout.data(name), Buffer.concat(data)).create(layout.batch(name), text)
-    } else if (stored) txn.delete(layout.batch(name), stored.version)
-    const needsData = jobs.length > 0 && bytes > 0
-    if (stored && stored.bytes > 0 && !needsData) txn.delete(layout.data(name))
+  for (const batch of draft.batches.values())
+    textSizes.set(batch.name, addBatchOperations(txn, layout, batch))
+  for (const [id, { wasStored, value }] of draft.ids) {
+    const path = layout.id(id)
+    if (value === undefined || draft.batches.get(value.batch)?.stage !== 'table')
+      write(txn, path, wasStored, value && formatPlace(value))
+    else if (wasStored) txn.delete(path)
+    // The id of a row has no znode, but must conflict with one.
+    else txn.create(path).delete(path)
   }
-  for (const [id, { wasStored, value }] of draft.ids)
-    write(txn, layout.id(id), wasStored, value && formatPlace(value))
   for (const { place, kind, wasStored, value } of draft.attachments.values())
     write(txn, layout.attachment(place, kind), wasStored, value)
   for (const { log, index, wasStored, value } of draft.entries.values())
@@ -59,22 +80,48 @@ export function addOperations(
 
   return ({ mzxid, mtime }) => {
     const batches: Batches = new Map()
-    for (const { name, stored, priority, bytes, jobs } of draft.batches.values()) {
+    for (const { name, stored, stage, moved, priority, bytes, jobs } of draft.batches.values()) {
+      if (stage !== undefined) continue
+      const before = stored?.stage === undefined ? stored : undefined
       const batch: JobBatch = {
         name,
+        stage,
         priority,
         bytes,
         jobs,
+        moved,
         createdMs: stored?.createdMs ?? mtime,
-        czxid: stored?.czxid ?? mzxid,
+        czxid: before?.czxid ?? mzxid,
         mzxid,
-        version: stored ? stored.version + 1 : 0,
+        version: before ? before.version + 1 : 0,
         textBytes: textSizes.get(name) ?? 0,
       }
       batches.set(name, jobs.length === 0 ? undefined : batch)
     }
     return batches
   }
+}
+
+/** Returns the size of the batch's znode. tail-operations.ts writes the rows. */
+function addBatchOperations(txn: Transaction, layout: QueueLayout, batch: DraftedBatch): number {
+  const { name, stored, stage, bytes, jobs, data } = batch
+  const from = stored && pathAt(layout, name, stored.stage)
+  const to = jobs.length === 0 ? undefined : pathAt(layout, name, stage)
+  const text = to === undefined ? undefined : Buffer.from(formatBatch(batch))
+  if (from !== undefined && from !== to) txn.delete(from, stored?.version)
+  if (to !== undefined && text !== undefined) {
+    if (from === undefined) txn.create(layout.data(name), Buffer.concat(data))
+    if (from === to) txn.set(to, text, stored?.version)
+    else txn.create(to, text)
+  }
+  const needsData = to !== undefined && bytes > 0
+  if (from !== undefined && stored?.bytes !== 0 && !needsData) txn.delete(layout.data(name))
+  return text?.length ?? 0
+}
+
+function pathAt(layout: QueueLayout, name: string, stage: Stage | undefined): string | undefined {
+  if (stage === undefined) return layout.batch(name)
+  return stage === 'arriving' ? layout.arrival(name) : undefined
 }
 
 /** The fences come last, so that a watch has reported the rest before them. Each is deleted first, which a quota lets pass. */

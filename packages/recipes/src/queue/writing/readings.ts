@@ -4,6 +4,7 @@ import { findEach } from '../../support/calls/find-each.ts'
 import { jobAt } from '../format/job-batch.ts'
 import { formatPlace, parsePlace, type JobPlace, type QueueLayout } from '../format/layout.ts'
 import { dataIn, dataPathOf, readBatches, readIds, type Batches } from '../reading/batches.ts'
+import type { TailPass } from './tail-pass.ts'
 
 /** The `Reads` of all parts of a transaction. */
 export interface Wanted {
@@ -35,6 +36,7 @@ export async function read(
   session: Session,
   layout: QueueLayout,
   wanted: Wanted,
+  tail?: TailPass,
 ): Promise<Readings> {
   const latest = { read: 'linearizable' } as const
   const paths = [...new Set(wanted.records)]
@@ -45,6 +47,7 @@ export async function read(
   const named = wanted.ids.flatMap(placeOf)
   const names = [...wanted.batches, ...named.map(({ batch }) => batch)]
   const batches = await readBatches(session, layout, names, wanted.ids.length > 0 ? {} : latest)
+  if (tail !== undefined) await tail.readForCalls({ places, batches }, named)
   const jobOf = ({ batch, at }: JobPlace) => jobAt(batches.get(batch)?.jobs, at)
 
   const retried = wanted.retriedIds.flatMap(placeOf)
@@ -52,11 +55,14 @@ export async function read(
   const holders = await readIds(session, layout, formerIds)
   for (const [id, place] of holders) places.set(id, place)
 
-  const jobs = [...batches.values()].flatMap((batch) => batch?.jobs ?? [])
+  const jobs = [...batches.values(), ...(tail?.batches.values() ?? [])].flatMap(
+    (batch) => batch?.jobs ?? [],
+  )
   const replaced = jobs.flatMap(({ after }) => (after && parsePlace(after)?.batch) ?? [])
   const related = [...replaced, ...holders.values().map(({ batch }) => batch)]
   const unread = related.filter((name) => !batches.has(name))
   for (const [name, batch] of await readBatches(session, layout, unread)) batches.set(name, batch)
+  if (tail !== undefined) await tail.lookUp({ places, batches }, formerIds, [...holders.values()])
 
   const data = new Map<string, Uint8Array>()
   // The jobs of a batch share a znode.

@@ -69,12 +69,10 @@ export async function controlOf(
   access: 'read' | 'write',
 ): Promise<QueueControl> {
   const session = await ensemble.session()
-  const { openQueue } = await import('conclave/internal')
-  return openQueue(
-    access === 'write' ? await withAclOf(session, path, limits) : session,
-    path,
-    limits,
-  )
+  const { attachedTailTable, attachTailTable, openQueue } = await import('conclave/internal')
+  const acting = access === 'write' ? await withAclOf(session, path, limits) : session
+  attachTailTable(acting, attachedTailTable(session))
+  return openQueue(acting, path, limits)
 }
 
 /** Reports a change of a queue, or of its group. */
