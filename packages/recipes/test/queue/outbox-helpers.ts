@@ -1,6 +1,7 @@
 /** Processes with a link to an outbox table in memory. */
 import type { TestEnsemble } from '@conclave/testing'
 import type { Carrier, MemoryOutbox } from '../../../../test/support/postgres/memory-outbox.ts'
+import type { MemoryTail } from '../../../../test/support/postgres/memory-tail.ts'
 import { join } from '../../src/app/join.ts'
 import type { Queue } from '../../src/app/queues.ts'
 import type { AddOptions } from '../../src/queue/types.ts'
@@ -12,7 +13,11 @@ type Request = Parameters<Carrier>[0]
 export async function processOn(
   group: TestEnsemble,
   table: MemoryOutbox,
-  { secrets, path = '/shop' }: { secrets?: string[]; path?: string } = {},
+  {
+    secrets,
+    path = '/shop',
+    tails,
+  }: { secrets?: string[]; path?: string; tails?: MemoryTail } = {},
 ) {
   const errors: string[] = []
   const requests: Request[] = []
@@ -29,7 +34,8 @@ export async function processOn(
     return reply
   }
   const onError = (error: unknown, work: string) => errors.push(`${work}: ${String(error)}`)
-  const host = { peer: undefined, database: table.connect(carry, secrets) }
+  const tailTable = tails?.connect(async (_, run) => run())
+  const host = { peer: undefined, database: table.connect(carry, secrets), tailTable }
   const app = await join(group.peer(1), path, { clock: group.clock, onError }, host)
   const problems = () => app.health().works.flatMap(({ name, problem }) => (problem ? name : []))
   return { app, queue: app.queue('q'), errors, requests, problems, ...hooks }
