@@ -57,7 +57,7 @@ export const groupLines: readonly GroupLine[] = [
   },
 ]
 
-async function startPgBoss(database: string, endings: Endings): Promise<Contender> {
+export async function startPgBoss(database: string, endings: Endings): Promise<Contender> {
   const start = async (): Promise<QueueProcess> => {
     const one = await startScript<QueueRequest<string>>('compare/groups/pg-boss-process.ts')
     endings.push(() => one.kill())

@@ -8,11 +8,12 @@ export function residentBytesOf(pid: number): number {
   return Number(/^VmRSS:\s*(\d+) kB$/m.exec(status)?.[1]) * 1_024
 }
 
-/** Returns the user and system time of a process, in steps of 10 ms. Linux only; NaN elsewhere. */
-export function cpuMicrosOf(pid: number): number {
+/** Returns the user and system time of a process, in steps of 10 ms, and if asked that of its ended children. Linux only; NaN elsewhere. */
+export function cpuMicrosOf(pid: number, children?: 'with ended'): number {
   if (process.platform !== 'linux') return Number.NaN
   const stat = readFileSync(`/proc/${String(pid)}/stat`, 'utf8')
   // The fields from number 3 on follow the name, which may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  return (Number(fields[11]) + Number(fields[12])) * 10_000
+  const times = fields.slice(11, children === undefined ? 13 : 15)
+  return times.reduce((sum, ticks) => sum + Number(ticks), 0) * 10_000
 }

@@ -6,12 +6,15 @@ import { threeSteps } from './three-steps.ts'
 
 serveQueue(async (options: ReplicaOptions) => {
   const app = await join(options, '/bench')
-  return (name, { slots, maxPerGroup, hasSteps }) => {
+  return (name, { slots, maxPerGroup, hasSteps, hasDefaultSize }) => {
     const perGroup = maxPerGroup === undefined ? undefined : { maxRunning: maxPerGroup }
-    const queue = app.queue<Payload>(name, { maxBytes: 2 ** 30, perGroup })
+    const queue = app.queue<Payload>(name, {
+      maxBytes: hasDefaultSize ? undefined : 2 ** 30,
+      perGroup,
+    })
     let worker: Work | undefined
     return {
-      add: ({ data, id }) => queue.add(data, { id }),
+      add: ({ data, id, group }) => queue.add(data, { id, group }),
       addAll: (jobs) => queue.addAll(jobs),
       work(fn) {
         worker = queue.work(

@@ -5,7 +5,8 @@ import { callFor } from './call-for.ts'
 
 export const concurrency = 32
 const jobsPerCall = 1_000
-const text = 'x'.repeat(170)
+/** What a payload has beside its text. */
+const fieldBytes = 30
 
 export interface Payload {
   readonly number: number
@@ -27,6 +28,17 @@ export interface BenchLimits {
   readonly maxPerGroup?: number | undefined
   /** Whether each job is that of three-steps.ts. */
   readonly hasSteps?: boolean
+  /** Whether Conclave's queue has the default `maxBytes`, and so a tail. */
+  readonly hasDefaultSize?: boolean
+  readonly jobBytes?: number
+}
+
+export interface JobShape {
+  readonly hasIds?: boolean
+  /** The jobs go to the groups in turn. */
+  readonly groupCount?: number
+  /** Whether each job has a call of its own. */
+  readonly isSingly?: boolean
 }
 
 /** One queue of either system. Finished jobs are deleted. */
@@ -43,13 +55,7 @@ export interface BenchQueue {
 export type QueueRequest<Options = never> =
   | { readonly type: 'connect'; readonly options: Options }
   | ({ readonly type: 'open'; readonly name: string } & Partial<BenchLimits>)
-  /** The jobs go to the groups in turn. */
-  | {
-      readonly type: 'fill'
-      readonly count: number
-      readonly delayMs?: number
-      readonly groupCount?: number
-    }
+  | ({ readonly type: 'fill'; readonly count: number; readonly delayMs?: number } & JobShape)
   /** Each caller waits `pauseMs` after an add. */
   | {
       readonly type: 'add'
@@ -84,9 +90,26 @@ export function serveQueue(
   let open: (name: string, limits: BenchLimits) => BenchQueue
   let queue: BenchQueue
   let tally: Tally
-  const nextJob = (): BenchJob => {
+  let text: string
+  const nextJob = ({ hasIds, groupCount }: JobShape): BenchJob => {
     tally.balance += tally.addedCount += 1
-    return { data: { number: tally.addedCount, addedMs: machineMs(), text } }
+    const number = tally.addedCount
+    return {
+      data: { number, addedMs: machineMs(), text },
+      ...(hasIds && { id: `${process.pid}-${number}` }),
+      ...(groupCount && { group: `tenant-${number % groupCount}` }),
+    }
+  }
+  const fill = async (count: number, shape: JobShape, delayMs = 0): Promise<void> => {
+    let left = count
+    const addSingly = async (): Promise<void> => {
+      while ((left -= 1) >= 0) await queue.add(nextJob(shape))
+    }
+    if (shape.isSingly) await Promise.all(Array.from({ length: concurrency }, addSingly))
+    for (; left > 0; left -= jobsPerCall) {
+      const length = Math.min(left, jobsPerCall)
+      await queue.addAll(Array.from({ length }, () => ({ ...nextJob(shape), delayMs })))
+    }
   }
   const perform = async (
     { number, addedMs }: Payload,
@@ -105,27 +128,15 @@ export function serveQueue(
         return 'ready'
       case 'open':
         tally = { addedCount: 0, doneCount: 0, balance: 0, lastDoneMs: 0, waitsMs: [] }
+        text = 'x'.repeat((request.jobBytes ?? 200) - fieldBytes)
         queue = open(request.name, { slots: concurrency, ...request })
         return 'open'
       case 'fill':
-        for (let left = request.count; left > 0; left -= jobsPerCall) {
-          const { delayMs = 0, groupCount } = request
-          const length = Math.min(left, jobsPerCall)
-          await queue.addAll(
-            Array.from({ length }, () => ({
-              ...nextJob(),
-              delayMs,
-              ...(groupCount && { group: `tenant-${tally.addedCount % groupCount}` }),
-            })),
-          )
-        }
+        await fill(request.count, request, request.delayMs)
         return 'filled'
       case 'add':
         return callFor(request.forMs, request.callerCount, async () => {
-          const job = nextJob()
-          await queue.add(
-            request.hasIds ? { ...job, id: `${process.pid}-${job.data.number}` } : job,
-          )
+          await queue.add(nextJob(request))
           if (request.pauseMs !== undefined) await sleep(request.pauseMs)
         })
       case 'work':
