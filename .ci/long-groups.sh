@@ -15,7 +15,7 @@ readonly waiting_groups=(
 # The function gets the number of its part, and how many there are.
 declare -rA parts=(
   [short:all-tests]=3 [long:all-mutants]=4 [long:long-recipes]=4 [long:long-formation]=4 [long:long-acceptance]=3 [long:long-discovery]=4
-  [short:tunnel]=2 [long:tunnel]=3
+  [short:tunnel]=2 [long:tunnel]=3 [long:queue]=2
 )
 
 # Tests
@@ -231,17 +231,17 @@ long_tunnel() {
   suite $hour tunnel --part "$1/$2"
 }
 
-# A work queue under faults, and full in a small container.
+# A work queue under faults, full in a small container, and with a backlog beyond its memory.
 short_queue() {
   for_fleets
   tools runc:runc
-  suite 900 queue --short rollout workflows upgrade $(pick 1 faults full-of-{small,large})
+  suite 900 queue --short rollout workflows upgrade $(pick 1 faults backlog full-of-{small,large})
 }
 
 long_queue() {
   for_fleets
   tools runc:runc
-  suite $hour queue
+  suite $hour queue --part "$1/$2"
 }
 
 # Default reads of a map on one, two and three replicas, under faults and in rollouts. Then those of a direct map.

@@ -6,6 +6,7 @@ import { Fleet } from '../harness/fleet.ts'
 import type { StepsOf } from '../harness/program.ts'
 import { isolate } from '../harness/subnet.ts'
 import { Runner, type ProgramOf } from '../harness/runner.ts'
+import { backlog, type BacklogExtent } from './backlog.ts'
 import { inRollout, underFaults, type Extent } from './faults.ts'
 import { filledWith } from './full.ts'
 import { upgrade, workflows } from './workflows.ts'
@@ -22,11 +23,12 @@ const all = {
   upgrade: onPostgres(upgrade),
   'full-of-small': onPostgres(filledWith(200)),
   'full-of-large': onPostgres(filledWith(50_000)),
+  backlog,
 }
-const runner = new Runner<Extent>(
+const runner = new Runner<Extent & BacklogExtent>(
   all,
-  { jobCount: 100_000, roundCount: 2 },
-  { jobCount: 8_000, roundCount: 1 },
+  { jobCount: 100_000, roundCount: 2, backlog: { jobCount: 1_000_000, jobBytes: 200 } },
+  { jobCount: 8_000, roundCount: 1, backlog: { jobCount: 16_000, jobBytes: 8_000 } },
 )
 // One at a time, because the containers share a network, and so the default port.
 await runner.run(runner.named.length > 0 ? runner.named : Object.keys(all))
