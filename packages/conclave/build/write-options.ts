@@ -177,6 +177,8 @@ limits, timing, ZooKeeper's port, sessions and backups, and the flags of the com
         RewindOptions: 'For `rewindBackup()` and `resetBackup()`.',
         RestoreServiceOptions: 'For `restoreService()`.',
         RestoreMapOptions: 'For `restoreMap()`.',
+        TailOptions:
+          'For `dump()`, `exportBackup()`, `moveBackup()`, `rewindBackup()`, `restore()` and `restoreService()`.',
         DumpOptions: 'For `dump()`.',
         LoadOptions: 'For `load()`.',
       },

@@ -21,6 +21,7 @@ export {
 export { inspectBackup, type BackupInfo } from './admin/backup/inspect-backup.ts'
 export { load, type Loaded, type LoadOptions } from './admin/backup/load.ts'
 export { moveBackup } from './admin/backup/move/move.ts'
+export type { OmittedJobs, TailOptions } from './admin/backup/omitted-jobs.ts'
 export {
   backupDirectory,
   checkDirectory,

@@ -25,6 +25,9 @@ export {
   type ServiceInfo,
   type ServiceReplica,
 } from './admin/backup/inspect-service.ts'
+export { refuseOmitted } from './admin/backup/omitted-jobs.ts'
+export { pruneTails } from './admin/backup/prune-tails.ts'
+export { checkTails } from './admin/backup/stored-tails.ts'
 export { openForeignJobs } from './admin/foreign-jobs.ts'
 export { connectToPeer } from './http/admin-connection.ts'
 export { showsProxy } from './http/local-request.ts'

@@ -162,6 +162,7 @@ export type {
   TailTable,
 } from './queue/tail/tail-table.ts'
 export { findForeignRows } from './queue/outbox/foreign-rows.ts'
+export { tailIn, tailZnodeName, type CopiedTail } from './queue/tail/copied-tails.ts'
 export { isThenable } from './support/calls/thenable.ts'
 export { findJob, openQueue } from './queue/calls/open-queue.ts'
 export { countDoneJobs, findQueues } from './queue/reading/inspection.ts'

@@ -16,7 +16,7 @@ export {
   type StoredObject,
 } from './archive/object-store.ts'
 export { packBackup } from './backup/backup-file.ts'
-export { BackupReader } from './backup/backup-reader.ts'
+export { BackupReader, type ZnodeSearch } from './backup/backup-reader.ts'
 export { beginEpoch, replicaOfBackup } from './backup/loaded-backup.ts'
 export { backupOfReplica, backupOfZnodes } from './backup/made-backup.ts'
 export { epochsSkipped } from './backup/epochs-skipped.ts'

@@ -4,9 +4,9 @@
  * the data: only the final SHA-256 covers the whole file.
  */
 import { crc32 } from 'node:zlib'
-import { CoordinationError, isZxid, messageOf } from '@conclave/core/internal'
+import { CoordinationError, isZxid, messageOf, type ZnodeRecord } from '@conclave/core/internal'
 import type { DatabaseEntry } from '../snapshot/database.ts'
-import { checkEntry, isRecordKey } from '../snapshot/keyspace.ts'
+import { checkEntry, isRecordKey, readCheckedEntry, znodePrefix } from '../snapshot/keyspace.ts'
 import { chunkBytes, ChunkUnpacker } from '../snapshot/snapshot-transfer.ts'
 import {
   backupMagic,
@@ -22,22 +22,34 @@ const maxHeaderBytes = 1024 * 1024
 /** An upper bound for a snapshot chunk, including its header and CRC. */
 const maxBlockBytes = chunkBytes + 64
 
+/** Asks for the znodes with one name, so that a reader that streams the file decodes no others. */
+export interface ZnodeSearch {
+  readonly name: string
+  /** Called once the whole file is verified. `entries` passes its error on. */
+  readonly onFound: (znodes: readonly ZnodeRecord[]) => void
+}
+
 export class BackupReader {
   readonly header: BackupHeader
   readonly #source: ByteSource
+  readonly #search: ZnodeSearch | undefined
   #sha256: Buffer | null = null
 
   /** Internal: use `open`. */
-  constructor(source: ByteSource, header: BackupHeader) {
+  constructor(source: ByteSource, header: BackupHeader, search?: ZnodeSearch) {
+    this.#search = search
     this.#source = source
     this.header = header
   }
 
   /** Reads the header. Rejects with `BAD_BACKUP` if the stream is not a backup, or has another format version. */
-  static async open(stream: AsyncIterable<Uint8Array>): Promise<BackupReader> {
+  static async open(
+    stream: AsyncIterable<Uint8Array>,
+    search?: ZnodeSearch,
+  ): Promise<BackupReader> {
     const source = new ByteSource(stream)
     try {
-      return new BackupReader(source, await readHeader(source))
+      return new BackupReader(source, await readHeader(source), search)
     } catch (error) {
       await source.close()
       throw error
@@ -58,6 +70,8 @@ export class BackupReader {
   /** Yields all entries, the summary first. Throws `BAD_BACKUP` at the first corruption. */
   async *entries(): AsyncGenerator<readonly DatabaseEntry[], void, undefined> {
     const unpacker = new ChunkUnpacker()
+    const suffix = this.#search && Buffer.from(`/${this.#search.name}`)
+    const found: ZnodeRecord[] = []
     let recordCount = 0
     try {
       for (let number = 1; ; number += 1) {
@@ -67,6 +81,7 @@ export class BackupReader {
         const entries = orCorruption(`block ${number}`, offset, () => {
           const unpacked = unpacker.take(block)
           for (const [key, value] of unpacked) checkEntry(key, value)
+          if (suffix !== undefined) found.push(...znodesEndingIn(suffix, unpacked))
           return unpacked
         })
         for (const [key] of entries) if (isRecordKey(key)) recordCount += 1
@@ -80,6 +95,7 @@ export class BackupReader {
         const expected = `${znodeCount} znodes and ${sessionCount} sessions`
         throw corruption('the end', this.#source.offset, `${recordCount} records, not ${expected}`)
       }
+      this.#search?.onFound(found)
     } finally {
       await this.#source.close()
     }
@@ -116,6 +132,18 @@ export class BackupReader {
     const rest = await this.#source.take(1)
     if (rest.length > 0) throw corruption('the end', offset + sha256Bytes, 'more bytes follow')
     this.#sha256 = this.#source.digest()
+  }
+}
+
+function* znodesEndingIn(
+  suffix: Buffer,
+  entries: readonly DatabaseEntry[],
+): Generator<ZnodeRecord> {
+  for (const [key, value] of entries) {
+    const from = key.length - suffix.length
+    if (key[0] !== znodePrefix || suffix.some((byte, at) => key[from + at] !== byte)) continue
+    const entry = readCheckedEntry(key, value)
+    if (entry.type === 'record' && entry.record.type === 'znode') yield entry.record.znode
   }
 }
 

@@ -19,31 +19,44 @@ export function sourceFrom(file: string, { input }: Screen): ByteStream {
 
 /**
  * Saves a backup: writes a temporary file, verifies it, renames it to `file`, and prints a summary. For `-`, only
- * streams it to stdout.
+ * streams it to stdout. `accept` can refuse the backup by throwing.
  */
 export async function saveBackup(
   bytes: AsyncIterable<Uint8Array>,
   file: string,
   { limits, screen, isJson }: Pick<Invocation, 'limits' | 'screen' | 'isJson'>,
+  accept?: (info: BackupInfo) => void,
 ): Promise<void> {
   if (file === '-' && screen.isTerminal) {
     throw new UsageError('a backup is no text: write stdout to a file, or name the file')
   }
-  if (file === '-') {
-    for await (const piece of bytes) await screen.write(piece).catch(refuseLostOutput)
-    return
-  }
   const { inspectBackup } = await import('conclave/backup')
   const { signal } = limits
+  if (file === '-') {
+    const info = await inspectBackup(echoed(bytes, screen), { signal })
+    accept?.(info)
+    return
+  }
   const target = await targetOf(file)
   const partial = `${target}.${randomBytes(4).toString('hex')}.partial`
   try {
     await pipeline(bytes, await createSyncedFile(partial), { signal })
     const info = await inspectBackup(partial, { signal })
+    accept?.(info)
     await renameDurably(partial, target)
     await screen.write(isJson ? backupJson(info) : backupText(info))
   } finally {
     await rm(partial, { force: true })
+  }
+}
+
+async function* echoed(
+  bytes: AsyncIterable<Uint8Array>,
+  screen: Screen,
+): AsyncGenerator<Uint8Array> {
+  for await (const piece of bytes) {
+    await screen.write(piece).catch(refuseLostOutput)
+    yield piece
   }
 }
 
@@ -101,7 +114,7 @@ export function backupJson(info: BackupInfo): string {
 }
 
 export function backupText(info: BackupInfo): string {
-  const { takenAt, peerId, zxid, znodeCount, sessionCount, members, bytes, sha256 } = info
+  const { takenAt, peerId, zxid, znodeCount, sessionCount, omitted, members, bytes, sha256 } = info
   const places = members.map(({ id, host, port }) =>
     host === undefined ? String(id) : `${String(id)}=${host}:${String(port)}`,
   )
@@ -112,6 +125,10 @@ export function backupText(info: BackupInfo): string {
     ],
     ['zxid', zxidText(zxid)],
     ['znodes', `${String(znodeCount)}, of ${String(sessionCount)} sessions`],
+    ...omitted.map(({ queue, jobCount }) => [
+      'lacks',
+      `${String(jobCount)} jobs in the tail of ${queue}`,
+    ]),
     ['members', places.join(' ')],
     ['size', `${String(bytes)} bytes`],
     ['sha256', sha256],

@@ -8,11 +8,13 @@ import { verdict } from '../../frame/screen.ts'
 import { Unanswered } from '../../frame/silence.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { backupJson, backupText, progressOn, saveBackup, sourceFrom } from './backup-file.ts'
+import { tailsFlag } from './tails-flag.ts'
 
 export const backup = defineCommand({
   name: 'backup',
   about: 'Saves all data of a peer as one file',
   form: 'FILE --dir DIRECTORY',
+  flags: tailsFlag,
   details: `The peer can run or not. FILE appears, or is replaced, only when the backup is complete and was checked; a symbolic
 link stays, and its target gets the backup. It contains passwords of sessions, so only you can read it. With - it goes to
 stdout: keep it only if the exit code is 0.`,
@@ -21,11 +23,19 @@ stdout: keep it only if the exit code is 0.`,
     'backup - --dir data | gzip > monday.backup.gz',
     'backup "$(date +%F).backup" --dir data --json | jq -r .sha256',
   ],
-  async run({ values: [file = ''], ensemble: { directory }, limits, screen, isJson }) {
+  async run({ values: [file = ''], flags, ensemble: { directory }, limits, screen, isJson }) {
     if (directory === undefined) {
       throw new UsageError('backup needs the directory of a peer on this machine: --dir')
     }
-    await saveBackup(bytesOf(directory, limits), file, { limits, screen, isJson })
+    const { refuseOmitted } = await import('conclave/internal')
+    await saveBackup(
+      bytesOf(directory, limits),
+      file,
+      { limits, screen, isJson },
+      ({ omitted }) => {
+        if (!flags['without-tails']) refuseOmitted(omitted, 'copy')
+      },
+    )
     return undefined
   },
 })

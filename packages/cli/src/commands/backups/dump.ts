@@ -8,6 +8,7 @@ import { whileResponsive } from '../../frame/silence.ts'
 import { asciiJson, printableJson, jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { progressOn, sourceFrom } from './backup-file.ts'
+import { tailsFlag } from './tails-flag.ts'
 
 export const dump = defineCommand({
   name: 'dump',
@@ -16,6 +17,7 @@ export const dump = defineCommand({
   flags: {
     'skip-unreadable': { about: 'leave out what this session may not read; default: fail' },
     'allow-changes': { about: 'above 32 MiB, continue if znodes change meanwhile; default: fail' },
+    ...tailsFlag,
   },
   details: `All lines are from the same moment. Versions, times and TTLs are not in them; a backup has everything.
 --timeout limits how long the servers may be silent, not the whole dump. If it fails after its first line, its last line
@@ -34,6 +36,7 @@ makes load fail too.`,
       onProgress: progress?.show,
       onUnreadable: flags['skip-unreadable'] ? noteUnreadable : undefined,
       onChanged: flags['allow-changes'] ? () => undefined : undefined,
+      withoutTails: flags['without-tails'],
     }
     const output = { isBegun: false }
     try {

@@ -8,8 +8,10 @@ import type { Screen } from '../../frame/screen.ts'
 import { jsonLine, tableOf } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
 import { saveBackup } from './backup-file.ts'
+import { prune } from './prune.ts'
 import { restoreMapAt } from './restore-map.ts'
 import { restoreFile } from './restore-service.ts'
+import { tailsFlag } from './tails-flag.ts'
 
 const forms = {
   list: 'list URL',
@@ -19,6 +21,7 @@ const forms = {
   restore: 'restore URL FILE --force',
   'restore-map': 'restore-map URL MAP --at TIME --force',
   move: 'move URL NEW_URL',
+  prune: 'prune URL --force',
 }
 /** The flags that the other actions refuse. */
 const actionsOfFlags = {
@@ -26,6 +29,7 @@ const actionsOfFlags = {
   'min-token': ['restore'],
   overwrite: ['restore-map'],
   acl: ['restore-map'],
+  'without-tails': ['export', 'restore', 'rewind', 'move'],
 }
 const unitMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
@@ -50,7 +54,9 @@ export const backups = defineCommand({
       value: 'NAME',
       about: 'with rewind, reset and restore: a new name of the ensemble; default: the present one',
     },
-    force: { about: 'confirms reset, restore and restore-map; without it, they change nothing' },
+    force: {
+      about: 'confirms reset, restore, restore-map and prune; without it, they change nothing',
+    },
     'min-token': {
       value: 'TOKEN',
       about: 'with restore: the highest fencing token that your database has stored',
@@ -60,6 +66,7 @@ export const backups = defineCommand({
       value: 'ACL',
       about: 'with restore-map: the ACL of the znodes that it creates; default: that of the map',
     },
+    ...tailsFlag,
   },
   details: `URL is the service's shared storage, a database or a bucket: its option ensemble, or backup.
 list shows the times that it has kept.
@@ -68,6 +75,7 @@ export writes a file, and restore makes a file the newest data.
 restore-map copies the keys that the map at the path MAP had at TIME into the running service. It needs SECRET, and connects to
 URL, unless you pass --to or --dir. Without --force, restore and restore-map show what they would do.
 move prepares another URL for a rollout of the same service. It makes no copy for tests: replicas there join the running ones.
+prune deletes the jobs in the tails of queues that a rewind, a reset or a restore has discarded. Without --force, it lists them.
 TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h or 1d. Without a zone, it is local time.`,
   examples: [
     'backups list s3://bucket/shop',
@@ -93,21 +101,25 @@ TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h
     checkUsage(invocation)
     const library = await import('conclave/backup')
     const change = { name: flags.name, signal }
+    const copy = { withoutTails: flags['without-tails'], signal }
     if (action === 'list') {
       const history = await library.listBackups(url, { signal })
       await screen.write(isJson ? jsonLine(history) : historyText(history))
     } else if (action === 'export') {
       const at = flags.at === undefined ? undefined : timeIn(flags.at, screen)
-      await saveBackup(library.exportBackup(url, { at, signal }), value ?? '', invocation)
+      await saveBackup(library.exportBackup(url, { at, ...copy }), value ?? '', invocation)
     } else if (action === 'restore') {
       await restoreFile(invocation, flags)
     } else if (action === 'restore-map') {
       await restoreMapAt(timeIn(flags.at ?? '', screen), invocation, flags)
+    } else if (action === 'prune') {
+      await prune(invocation, flags.force)
     } else if (action === 'move') {
-      await library.moveBackup(url, value ?? '', { signal })
+      await library.moveBackup(url, value ?? '', copy)
       await screen.write(isJson ? jsonLine({ moved: true }) : afterMove)
     } else if (action === 'rewind') {
-      const { upTo, zxid } = await library.rewindBackup(url, timeIn(value ?? '', screen), change)
+      const to = timeIn(value ?? '', screen)
+      const { upTo, zxid } = await library.rewindBackup(url, to, { ...change, ...copy })
       const text = `The shared storage now ends at ${upTo.toISOString()}, with zxid ${zxidText(zxid)}.\n${afterChange}`
       await screen.write(isJson ? jsonLine({ upTo, zxid: zxidText(zxid) }) : text)
     } else {
@@ -131,7 +143,7 @@ function checkUsage({ values: [action = '', , value], flags }: Invocation): void
     if (isGiven && !actions.includes(action))
       throw new UsageError(`--${flag} goes only with ${actions.join(' and ')}; ${usage}`)
   }
-  const needsValue = action !== 'list' && action !== 'reset'
+  const needsValue = !['list', 'reset', 'prune'].includes(action)
   const lacksFlag =
     (action === 'reset' && flags['force'] !== true) ||
     (action === 'restore-map' && flags['at'] === undefined)

@@ -10,6 +10,7 @@ interface RestoreFlags {
   readonly force: boolean
   readonly name: string | undefined
   readonly 'min-token': string | undefined
+  readonly 'without-tails': boolean
 }
 
 const replaced = {
@@ -24,10 +25,10 @@ const tokenAdvice =
 
 export async function restoreFile(
   { values: [, url = '', file = ''], limits: { signal }, screen, isJson }: Invocation,
-  { force, name, 'min-token': minToken }: RestoreFlags,
+  { force, name, 'min-token': minToken, 'without-tails': withoutTails }: RestoreFlags,
 ): Promise<void> {
   const { restoreService } = await import('conclave/backup')
-  const options = { name, minToken, signal, dryRun: !force }
+  const options = { name, minToken, withoutTails, signal, dryRun: !force }
   const restored = await restoreService(url, sourceFrom(file, screen), options).catch(
     (error: unknown) => {
       if (force && signal.aborted)

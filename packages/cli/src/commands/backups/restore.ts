@@ -16,6 +16,7 @@ import { shellWord, jsonLine, onLines, tableOf } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
 import { addressText } from '../ensemble/words.ts'
 import { sourceFrom } from './backup-file.ts'
+import { tailsFlag } from './tails-flag.ts'
 
 const restoreFlags = {
   dir: serveFlags.dir,
@@ -27,6 +28,7 @@ const restoreFlags = {
     about: 'after an earlier restore, of any file: a higher number than then; default: 1',
   },
   'min-token': serveFlags['min-token'],
+  ...tailsFlag,
 } as const
 
 export const restore = defineCommand({
@@ -50,7 +52,8 @@ For a service with a bucket or a database, use conclave backups restore instead.
     const attempt = wholeNumber(given.attempt, '--attempt', 1)
     const { restore: restoreInto } = await import('conclave/backup')
     const source = sourceFrom(file, screen)
-    const { ensembleId, zxid } = await restoreInto(source, { ...place, attempt, signal })
+    const options = { ...place, attempt, withoutTails: given['without-tails'], signal }
+    const { ensembleId, zxid } = await restoreInto(source, options)
     const { id, dir } = place
     const shown = { id, dir, ensembleId, zxid: zxidText(zxid) }
     const text = `restored peer ${String(id)} in ${dir}, at zxid ${shown.zxid}\n`

@@ -8,6 +8,7 @@ import { indirectRoute, roundTripTo } from './ensemble.ts'
 import { atMost, type Finding } from './finding.ts'
 
 const maxAgeMs = 60_000
+const withoutTail = 'a full queue will refuse jobs instead of keeping them in the database'
 
 /** Tries the bucket or folder with this process's credentials. */
 export async function bucketFindings(url: string, { signal }: Limits): Promise<readonly Finding[]> {
@@ -15,9 +16,7 @@ export async function bucketFindings(url: string, { signal }: Limits): Promise<r
   const checks = await checkBackup(url, { signal })
   return checks.flatMap(({ access, failure, warning }) => [
     failures(`backup: failures to ${access}`, failure),
-    ...(warning === undefined
-      ? []
-      : [{ ...failures('backup: weak settings', warning), ok: true, isWarning: true }]),
+    ...(warning === undefined ? [] : [warningOf('backup: weak settings', warning)]),
   ])
 }
 
@@ -25,12 +24,16 @@ export async function bucketFindings(url: string, { signal }: Limits): Promise<r
 export async function serviceFindings(url: string, limits: Limits): Promise<readonly Finding[]> {
   const access = await bucketFindings(url, limits)
   if (!access.every(({ ok }) => ok)) return access
-  const { inspectService } = await import('conclave/internal')
+  const { checkTails, inspectService } = await import('conclave/internal')
   const { state, replicas } = await inspectService(url, { signal: limits.signal })
+  const obstacle = await checkTails(url, limits)
   const members = replicas.filter(({ role }) => role !== 'waiting')
   const ways = members.map((one) => wayTo(one, state === 'running' ? url : undefined, limits))
   return [
     ...access,
+    ...(obstacle === undefined
+      ? []
+      : [warningOf('obstacles to tails', `${withoutTail}, because ${obstacle}`)]),
     failures('silent service', state === 'silent' ? serviceStates.silent : undefined),
     ...(await Promise.all(ways)).flat(),
   ]
@@ -71,6 +74,10 @@ export function uploadFindings(backup: BackupStatus | undefined): readonly Findi
     failures('backup: failures', failure ?? lack),
     atMost(maxAgeMs, { check: 'backup: age', value: Math.round(ageMs), unit: 'ms', remedy }),
   ]
+}
+
+function warningOf(check: string, remedy: string): Finding {
+  return { ...failures(check, remedy), ok: true, isWarning: true }
 }
 
 function failures(check: string, failure: string | undefined): Finding {

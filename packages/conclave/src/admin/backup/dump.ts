@@ -4,13 +4,20 @@
  */
 import { CoordinationError, parseQuota } from '@conclave/core/internal'
 import type { AclLine, Call, ZnodeSource } from '@conclave/core'
-import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { callKeys, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { resolveCall } from '../../options/options.ts'
 import { quotaReading } from '../../session/session-quotas.ts'
 import { SwitchedFolders } from './switched-folders.ts'
 import { DumpedParents, type Unreadable } from './dumped-parents.ts'
 import { znodesBelow, type FoundZnode } from './dumped-tree.ts'
 import { dumpedData, type DumpedZnode } from './dumped-znode.ts'
+import {
+  refuseOmitted,
+  tailsAmong,
+  withoutTailsIn,
+  type OmittedJobs,
+  type TailOptions,
+} from './omitted-jobs.ts'
 
 /** The progress of a `dump` or a `load`. */
 export interface Progress {
@@ -21,7 +28,7 @@ export interface Progress {
 }
 
 /** Options of `dump`. */
-export interface DumpOptions extends Call {
+export interface DumpOptions extends Call, TailOptions {
   /** Called often with what was written so far. Default: none. */
   readonly onProgress?: ((progress: Progress) => void) | undefined
   /**
@@ -46,7 +53,8 @@ const maxBatchBytes = 1024 * 1024
  * end. A remote session reads a tree above 32 MiB znode by znode, and rejects with `BAD_VERSION` if it changes meanwhile.
  *
  * Leaves out the znodes below `/zookeeper`, and those that are deleted meanwhile. Rejects with `NO_NODE`, and with
- * `NO_AUTH` if the session may not read a znode, or a password hash in an ACL. Then the lines so far are incomplete.
+ * `NO_AUTH` if the session may not read a znode, or a password hash in an ACL. Rejects with `NOT_EMPTY` if jobs wait in the
+ * tail of a queue. Then the lines so far are incomplete.
  */
 export async function* dump(
   session: ZnodeSource,
@@ -54,14 +62,12 @@ export async function* dump(
   options: DumpOptions = {},
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const bag = requireBag(options, 'the last argument of dump()')
-  const {
-    onProgress,
-    onUnreadable = refuseUnreadable,
-    onChanged = refuseChanged,
-    ...call
-  } = options
-  refuseUnknownKeys(bag, ['onProgress', 'onUnreadable', 'onChanged', 'signal', 'timeoutMs'])
+  const { onProgress, onUnreadable = refuseUnreadable, onChanged = refuseChanged } = options
+  const call = { signal: options.signal, timeoutMs: options.timeoutMs }
+  refuseUnknownKeys(bag, ['onProgress', 'onUnreadable', 'onChanged', 'withoutTails', ...callKeys])
   resolveCall(call)
+  const withoutTails = withoutTailsIn(bag)
+  const tails: OmittedJobs[] = []
   const parents = new DumpedParents()
   const switched = new SwitchedFolders()
   let batch: FoundZnode[] = []
@@ -84,10 +90,12 @@ export async function* dump(
   }
   for await (const znode of znodesBelow(session, path, call, findings)) {
     if (isSystem(znode.path)) continue
+    if (!withoutTails) tails.push(...tailsAmong([znode]))
     batch.push({ ...znode, data: switched.dataOf(znode.path, znode.data) })
     batchBytes += znode.data.length
     if (batch.length >= maxBatchCount || batchBytes >= maxBatchBytes) yield await take()
   }
+  refuseOmitted(tails, 'copy')
   if (batch.length > 0) yield await take()
   for (const one of parents.unreadable()) if (!isSystem(one.path)) onUnreadable(one)
   const isWithin = (of: string): boolean => path === '/' || of === path || of.startsWith(`${path}/`)

@@ -39,6 +39,8 @@ import {
 } from '@conclave/storage'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { usingArchive } from '../../archive/using-archive.ts'
+import { refuseOmitted, tailsOf, withoutTailsIn, type TailOptions } from './omitted-jobs.ts'
+import { refuseChangedTails } from './stored-tails.ts'
 
 /** A snapshot, and the log that continues it. The data can be restored to any time of its span. */
 export interface BackupSpan {
@@ -110,18 +112,22 @@ async function hasObjects(archive: Archive): Promise<boolean> {
 
 /**
  * Yields a backup file, for `restore`, with the data that `backup` had `at` a time; by default its current data. Needs
- * the memory of that data. Throws `BAD_BACKUP` if it has none from then, or if a part is corrupt.
+ * the memory of that data. Throws `BAD_BACKUP` if it has none from then, or if a part is corrupt, and `NOT_EMPTY` if jobs waited
+ * in the tail of a queue.
  */
 export async function* exportBackup(
   backup: string,
-  options: Call & { readonly at?: PointInTime | undefined } = {},
+  options: Call & TailOptions & { readonly at?: PointInTime | undefined } = {},
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { at, ...call } = checkCallOptions(options, [...callKeys, 'at']) as typeof options
+  const withoutTails = withoutTailsIn(
+    checkCallOptions(options, [...callKeys, 'at', 'withoutTails']),
+  )
+  const { at, signal, timeoutMs } = options
   const atMs = at === undefined ? undefined : timeOption(at, 'at')
   const { replica, upToMs } = await usingArchive(
     'exportBackup()',
     backup,
-    call,
+    { signal, timeoutMs },
     async (archive) => {
       const { head } = atMs === undefined ? await findHead(archive) : { head: null }
       return intact(
@@ -129,6 +135,7 @@ export async function* exportBackup(
       )
     },
   )
+  if (!withoutTails) refuseOmitted(tailsOf(replica), 'copy')
   yield* backupOfReplica(replica, upToMs)
   // No tree follows in this thread.
   dropSpareSlabs()
@@ -137,17 +144,21 @@ export async function* exportBackup(
 /**
  * Makes the data that `backup` had at a time its newest data. A running ensemble stops serving within 10 s, and then
  * restores it, as empty replicas do. Nothing is deleted, so another call can undo this. Rejects like `exportBackup`,
- * and with `BAD_OPTION` for a time in the future.
+ * except for a tail that has not changed since, and with `BAD_OPTION` for a time in the future.
  */
-export function rewindBackup(
+export async function rewindBackup(
   backup: string,
   to: PointInTime,
-  options: RewindOptions = {},
+  options: RewindOptions & TailOptions = {},
 ): Promise<Rewound> {
-  return withName('rewindBackup()', backup, options, async (archive, name) => {
+  const bag = checkCallOptions(options, [...callKeys, 'name', 'withoutTails'])
+  const [name, withoutTails] = [nameOption(bag['name']), withoutTailsIn(bag)]
+  const call = { signal: options.signal, timeoutMs: options.timeoutMs }
+  return usingArchive('rewindBackup()', backup, call, async (archive, { place }) => {
     const { chain, replica, upToMs } = intact(
       await loadAt(archive, pastTime(to, 'to', 'rewind to')),
     )
+    if (!withoutTails) await refuseChangedTails(replica, place, call)
     const { id, generation } = chain
     await replaceHead(archive, name, {
       id,
@@ -165,25 +176,16 @@ export function rewindBackup(
  * Does the same as `rewindBackup` with an empty tree, so that the service starts afresh. Fencing tokens still rise.
  * Rejects with `BAD_BACKUP` if no service has used `backup`.
  */
-export function resetBackup(backup: string, options: RewindOptions = {}): Promise<void> {
-  return withName('resetBackup()', backup, options, async (archive, name) => {
+export async function resetBackup(backup: string, options: RewindOptions = {}): Promise<void> {
+  const name = nameOption(checkCallOptions(options, [...callKeys, 'name'])['name'])
+  const call = { signal: options.signal, timeoutMs: options.timeoutMs }
+  return usingArchive('resetBackup()', backup, call, async (archive) => {
     await replaceHead(archive, name, ({ generation, chain }) => {
       const [last, upToMs] = [chain?.end.last ?? makeZxid(1, 1), Math.floor(machineClock.wallMs())]
       const start = { end: { last, crc: 0 }, generation: generation + 1, upToMs }
       return archive.uploadSnapshot(backupOfZnodes(systemRecords(), last, upToMs), start)
     })
   })
-}
-
-async function withName<T>(
-  what: string,
-  backup: string,
-  options: RewindOptions,
-  work: (archive: Archive, name: string | undefined) => Promise<T>,
-): Promise<T> {
-  const { name, ...call } = checkCallOptions(options, [...callKeys, 'name']) as RewindOptions
-  const checked = nameOption(name)
-  return usingArchive(what, backup, call, (archive) => work(archive, checked))
 }
 
 export function nameOption(name: unknown): string | undefined {

@@ -5,6 +5,7 @@ import { resolveCall } from '../../options/options.ts'
 import { shownMember } from '../../peer/addresses.ts'
 import type { PeerMember } from '../../peer/api/peer.ts'
 import { bytesOf, checkSource, type ByteStream } from './backup-source.ts'
+import { searchForTails, type OmittedJobs } from './omitted-jobs.ts'
 
 /** What a backup contains. */
 export interface BackupInfo {
@@ -22,6 +23,8 @@ export interface BackupInfo {
   readonly znodeCount: number
   /** Number of sessions. A restored ensemble has none of them. */
   readonly sessionCount: number
+  /** The jobs that the file lacks, because they were in the tails of queues. */
+  readonly omitted: readonly OmittedJobs[]
   /** The hash of all data at `zxid`, as `status()` shows it. */
   readonly digest: string
   /** The size of the file, in bytes. */
@@ -36,7 +39,12 @@ export interface BackupInfo {
  */
 export async function inspectBackup(source: ByteStream, call?: Call): Promise<BackupInfo> {
   checkSource(source)
-  const backup = await BackupReader.open(bytesOf(source, 'inspectBackup()', resolveCall(call)))
+  let omitted: OmittedJobs[] = []
+  const search = searchForTails((tails) => {
+    omitted = tails.map(({ queue, jobCount }) => ({ queue, jobCount }))
+  })
+  const bytes = bytesOf(source, 'inspectBackup()', resolveCall(call))
+  const backup = await BackupReader.open(bytes, search)
   await backup.check()
   const { ensembleId, members, peerId, takenMs, zxid, znodeCount, sessionCount, digest } =
     backup.header
@@ -48,6 +56,7 @@ export async function inspectBackup(source: ByteStream, call?: Call): Promise<Ba
     zxid,
     znodeCount,
     sessionCount,
+    omitted,
     digest,
     bytes: backup.bytes,
     sha256: backup.sha256.toString('hex'),

@@ -32,9 +32,11 @@ import { minEpochOption } from '../../options/min-token.ts'
 import { bytesOf, checkSource, type ByteStream } from './backup-source.ts'
 import { findHead, guessHead, nameOption, replaceHead } from './history.ts'
 import { usingArchive } from '../../archive/using-archive.ts'
+import { withoutTailsIn, type TailOptions } from './omitted-jobs.ts'
+import { refuseChangedTails } from './stored-tails.ts'
 
 /** Options of `restoreService`. */
-export interface RestoreServiceOptions extends Call {
+export interface RestoreServiceOptions extends Call, TailOptions {
   /** The `name` of the ensemble that may use the shared storage from now on. Default: the present one, or else that in the URL. */
   readonly name?: string | undefined
   /**
@@ -74,7 +76,7 @@ const what = 'restoreService()'
  * of the data.
  *
  * One write makes the change, so a failure or an abort never leaves a mixture. Rejects with `BAD_BACKUP` if the file is
- * corrupt, or is not from the service that uses the URL.
+ * corrupt, or is not from the service that uses the URL, and with `NOT_EMPTY` if it lacks jobs of a tail that has changed since.
  */
 export async function restoreService(
   backup: string,
@@ -82,16 +84,17 @@ export async function restoreService(
   options: RestoreServiceOptions = {},
 ): Promise<RestoredService> {
   checkSource(source)
-  const bag = checkCallOptions(options, [...callKeys, 'name', 'minToken', 'dryRun'])
+  const bag = checkCallOptions(options, [...callKeys, 'name', 'minToken', 'dryRun', 'withoutTails'])
   const { signal, timeoutMs } = options
   const [name, dryRun] = [nameOption(bag['name']), flagOption(bag['dryRun'], 'dryRun')]
-  const minEpoch = minEpochOption(bag['minToken'])
+  const [minEpoch, withoutTails] = [minEpochOption(bag['minToken']), withoutTailsIn(bag)]
   const file = await readFile(bytesOf(source, what, options))
   const facts = { takenAt: new Date(file.takenMs), znodeCount: file.replica.tree.size }
   try {
     const epoch = firstEpochOf(file, minEpoch)
-    return await usingArchive(what, backup, { signal, timeoutMs }, async (archive) => {
+    return await usingArchive(what, backup, { signal, timeoutMs }, async (archive, { place }) => {
       const found = await inspect(archive, file)
+      if (!withoutTails) await refuseChangedTails(file.replica, place, options)
       const nowMs = Math.floor(machineClock.wallMs())
       // Empty replicas refuse a head with another name than theirs.
       const inUrl =

@@ -15,9 +15,10 @@ import { minEpochOption } from '../../options/min-token.ts'
 import { dirOption } from '../../options/options.ts'
 import { refuseAborted } from '../../platform/cancellation.ts'
 import { bytesOf, checkSource, type ByteStream } from './backup-source.ts'
+import { refuseOmitted, searchForTails, withoutTailsIn, type TailOptions } from './omitted-jobs.ts'
 
 /** Options of `restore`. The first three are the same as for `open`. */
-export interface RestoreOptions {
+export interface RestoreOptions extends TailOptions {
   /** The id of the peer that will use the directory, as `ensemble` lists it; from 1 to 255. */
   readonly id: number
   /** The directory for this peer's data. It must be empty or missing. */
@@ -47,7 +48,7 @@ export interface Restored {
   readonly zxid: Zxid
 }
 
-const keys = ['id', 'dir', 'ensemble', 'attempt', 'minToken', 'signal']
+const keys = ['id', 'dir', 'ensemble', 'attempt', 'minToken', 'withoutTails', 'signal']
 
 /**
  * Creates the directory of one peer from a backup. Do this for every peer of the new ensemble, with the same file and
@@ -60,6 +61,7 @@ const keys = ['id', 'dir', 'ensemble', 'attempt', 'minToken', 'signal']
  * - `BAD_BACKUP`: the file is corrupt, cut short, or no backup.
  * - `DIR_FOREIGN`: the directory is not empty. Nothing is ever overwritten.
  * - `DIR_LOCKED`: a peer, or another restore, uses the directory.
+ * - `NOT_EMPTY`: the file lacks jobs that were in the tail of a queue.
  * - `STORAGE_FAILED`: the file cannot be read, or the directory cannot be written.
  */
 export async function restore(source: ByteStream, options: RestoreOptions): Promise<Restored> {
@@ -72,8 +74,11 @@ export async function restore(source: ByteStream, options: RestoreOptions): Prom
   const members = membersOption(bag, peerId)
   const attempt = attemptOption(bag)
   const minEpoch = minEpochOption(bag['minToken'])
+  const search = withoutTailsIn(bag)
+    ? undefined
+    : searchForTails((tails) => refuseOmitted(tails, 'restore'))
   refuseAborted(options, 'restore()')
-  const backup = await BackupReader.open(bytesOf(source, 'restore()', options))
+  const backup = await BackupReader.open(bytesOf(source, 'restore()', options), search)
   return restoreStore(backup, { dir, peerId, members, attempt, minEpoch, clock: machineClock })
 }
 

@@ -5,12 +5,12 @@
  * The new head names the running members, so new replicas join them. The first of those that leads then completes the copy.
  */
 import type { Call } from '@conclave/core'
-import { badOption, machineClock } from '@conclave/runtime'
+import { badOption, callKeys, checkCallOptions, machineClock } from '@conclave/runtime'
 import type { Archive } from '@conclave/storage'
 import { endpointOf } from '../../../archive/url/archive-options.ts'
-import { resolveCall } from '../../../options/options.ts'
 import { locationOf, usingArchive } from '../../../archive/using-archive.ts'
-import { markAsMoved, readSource, sealIfEnded } from './source.ts'
+import { withoutTailsIn, type TailOptions } from '../omitted-jobs.ts'
+import { markAsMoved, readSource, refuseTails, sealIfEnded } from './source.ts'
 import { prepareTarget, writeCopy } from './target.ts'
 
 /** One of the two storages. */
@@ -24,11 +24,17 @@ interface Side {
  * start with `to` then join the running ones, so this is no way to make a copy for tests. From then on, no replica restores
  * the data at `from`. If the service ends before a replica with `to` has led it, call this again.
  *
- * Takes up to 30 s to learn whether the service runs, and needs the memory of the compressed data. Rejects with `BAD_BACKUP` if
- * `from` has no complete and current data, or if `to` has anything but an earlier state of the same service.
+ * Takes up to 30 s to learn whether the service runs, and needs the memory of the data. Rejects with `BAD_BACKUP` if
+ * `from` has no complete and current data, or if `to` has anything but an earlier state of the same service. Rejects with
+ * `NOT_EMPTY` while jobs wait in the tail of a queue.
  */
-export async function moveBackup(from: string, to: string, call?: Call): Promise<void> {
-  const [{ signal, timeoutMs }, begunMs] = [resolveCall(call), machineClock.nowMs()]
+export async function moveBackup(
+  from: string,
+  to: string,
+  options: Call & TailOptions = {},
+): Promise<void> {
+  const withoutTails = withoutTailsIn(checkCallOptions(options, [...callKeys, 'withoutTails']))
+  const [{ signal, timeoutMs }, begunMs] = [options, machineClock.nowMs()]
   const rest = (): Call => ({
     signal,
     timeoutMs: timeoutMs && Math.max(1, Math.ceil(begunMs + timeoutMs - machineClock.nowMs())),
@@ -40,6 +46,7 @@ export async function moveBackup(from: string, to: string, call?: Call): Promise
   const [source, target] = [sideOf(from), sideOf(to)]
   if (source.label === target.label)
     throw badOption('to', target.label, 'expected another URL than the one to move from')
+  if (!withoutTails && locationOf(from).place.type === 'postgres') await source.use(refuseTails)
   const isComplete = await copy(source, target, false)
   if (!isComplete && (await source.use(sealIfEnded))) await copy(source, target, true)
 }

@@ -1,7 +1,8 @@
 /** What a move does with the former storage: it reads it, marks it, and seals it once the service has ended. */
 import { CoordinationError, headHoldMs, profileOf, type Head } from '@conclave/core/internal'
 import { machineClock, sleep } from '@conclave/runtime'
-import type { Archive } from '@conclave/storage'
+import { loadCurrent, type Archive } from '@conclave/storage'
+import { refuseOmitted, tailsOf } from '../omitted-jobs.ts'
 import { download, type Content } from './content.ts'
 import { findHead, noData, rewrite } from './heads.ts'
 
@@ -23,6 +24,16 @@ export async function readSource(archive: Archive): Promise<Content & { readonly
   const { head } = await archive.withTail(found)
   if (!head?.chain) throw noData()
   return { head, ...(await download(archive, head.chain)) }
+}
+
+/** Throws `NOT_EMPTY` if the current data has jobs in a tail, unless a move has begun already, which must be able to end. */
+export async function refuseTails(archive: Archive): Promise<void> {
+  const { head } = await archive.withTail(await findHead(archive))
+  if (!head?.chain || head.movedTo !== undefined) return
+  const { replica } = await loadCurrent(archive, head)
+  const tails = tailsOf(replica)
+  replica.tree.discard()
+  refuseOmitted(tails, 'move')
 }
 
 /** Bars every claim of the head. Its owner continues. */

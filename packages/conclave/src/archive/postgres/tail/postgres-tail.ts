@@ -181,9 +181,8 @@ export class PostgresTail implements TailTable {
     this.#passwords.close()
   }
 
-  /** A service that has adopted a copy of another's data has the same ids, perhaps in the same database. */
   #scopeOf(id: string): string {
-    return hash('sha256', `${this.#objects.prefix} ${id}`).slice(0, 16)
+    return scopeOf(this.#objects, id)
   }
 
   /** Returns how the keys of a tail's rows begin, or the group keys of one group's rows. */
@@ -225,6 +224,11 @@ export class PostgresTail implements TailTable {
         : postgresFailure(error, current, false)
     }
   }
+}
+
+/** A service that has adopted a copy of another's data has the same ids, perhaps in the same database. */
+export function scopeOf({ prefix }: PostgresTable, id: string): string {
+  return hash('sha256', `${prefix} ${id}`).slice(0, 16)
 }
 
 /** Times are whole milliseconds in the table. Rounding up starts no job early. */
