@@ -1,6 +1,7 @@
 /** What the commands for backups do about the jobs in the tail of a queue. The tests share one service, and run in their order. */
 import { existsSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
+import { inspect } from 'node:util'
 import { join } from 'conclave/recipes'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { connectTo, startPostgres } from '../../../test/support/postgres/postgres-server.ts'
@@ -122,4 +123,18 @@ test('doctor names the rights that a tail needs, and those suffice', async () =>
     await server.query((await advice())!)
     expect(await advice()).toBeUndefined()
   }
+})
+
+test('no tail begins at a URL from which the service is moving', async () => {
+  const { app, mails } = await start()
+  await outputOf('backups', 'move', ensemble, `${ensemble}?conclave.prefix=next`)
+  const jobs = Array.from({ length: 50 }, () => ({ data: 'x'.repeat(1_000) }))
+  const tx = await connectTo(ensemble)
+  await tx.query('BEGIN')
+  await mails.addAll(jobs, { tx })
+  await tx.query('COMMIT').finally(() => tx.end())
+
+  const problems = (): string => inspect(app.health().works, { depth: 4 })
+  await expect.poll(problems).toMatch(/the service is moving to postgres:.*finish the rollout/)
+  expect(await server.query("SELECT FROM pg_tables WHERE tablename = 'tail_heads'")).toEqual([])
 })

@@ -5,7 +5,7 @@ export { isOvertaken, maxClockSkewMs, nextStarts, planStart } from './archive/ch
 export { runsUpTo, type StoredChain } from './archive/chain-objects.ts'
 export { loadCurrent, tryLoad, type LoadedChain } from './archive/chain-reader.ts'
 export { FolderObjectStore } from './archive/folder-object-store.ts'
-export { CorruptHead } from './archive/head-file.ts'
+export { CorruptHead, decodeHead, headKey } from './archive/head-file.ts'
 export { entriesFolder, Registry } from './archive/registry.ts'
 export { maxAddressCount } from './archive/registration.ts'
 export { MemoryObjectStore } from './archive/memory-object-store.ts'

@@ -46,17 +46,25 @@ export async function moveBackup(
   const [source, target] = [sideOf(from), sideOf(to)]
   if (source.label === target.label)
     throw badOption('to', target.label, 'expected another URL than the one to move from')
-  if (!withoutTails && locationOf(from).place.type === 'postgres') await source.use(refuseTails)
-  const isComplete = await copy(source, target, false)
-  if (!isComplete && (await source.use(sealIfEnded))) await copy(source, target, true)
+  const checksTails = !withoutTails && locationOf(from).place.type === 'postgres'
+  if (checksTails) await source.use(refuseTails)
+  const isComplete = await copy(source, target, { isSecondCopy: false, checksTails })
+  if (!isComplete && (await source.use(sealIfEnded)))
+    await copy(source, target, { isSecondCopy: true, checksTails: false })
 }
 
 /** Returns true if the copy is complete. A failure before the last two writes leaves the service as it was. */
-async function copy(source: Side, target: Side, isSecondCopy: boolean): Promise<boolean> {
+async function copy(
+  source: Side,
+  target: Side,
+  { isSecondCopy, checksTails }: { isSecondCopy: boolean; checksTails: boolean },
+): Promise<boolean> {
   const content = await source.use(readSource)
   const move = { head: content.head, from: source.label, to: target.label, isSecondCopy }
   const plan = await target.use((archive) => prepareTarget(archive, move, content))
   if (plan === 'done') return true
+  // A tail can open until the head is marked.
+  if (checksTails) await source.use(refuseTails)
   await source.use((archive) => markAsMoved(archive, target.label))
   await target.use((archive) => writeCopy(archive, move, plan))
   return content.head.movedTo?.isSealed === true

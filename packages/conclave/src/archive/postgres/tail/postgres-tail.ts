@@ -14,13 +14,15 @@ import type {
   TailRow,
   TailTable,
 } from '@conclave/recipes'
+import { decodeHead, headKey } from '@conclave/storage'
 import { loadSdk } from '../../sdk/load-sdk.ts'
 import type { PostgresTable } from '../../url/postgres-options.ts'
-import { codeOf, postgresFailure } from '../postgres-errors.ts'
+import { codeOf, isMissingTable, postgresFailure } from '../postgres-errors.ts'
 import { PostgresHosts } from '../postgres-hosts.ts'
 import { PostgresLane } from '../postgres-lane.ts'
 import { PostgresPasswords } from '../postgres-passwords.ts'
 import type { Driver, Row } from '../postgres-session.ts'
+import { statementsFor } from '../postgres-statements.ts'
 import { TailPlace, TailRefused } from './tail-place.ts'
 import type { TailStatements } from './tail-statements.ts'
 
@@ -59,6 +61,7 @@ export class PostgresTail implements TailTable {
 
   create(id: string, path: string, head: TailHead, signal: AbortSignal): Promise<void> {
     return this.#explaining(async () => {
+      await this.#refuseIfMoved(signal)
       const sql = await this.#place.findOrCreate(this.#lane, signal)
       await this.#readHead(sql, id, signal)
       const values = [this.#scopeOf(id), this.#objects.prefix, Buffer.from(path)]
@@ -188,6 +191,21 @@ export class PostgresTail implements TailTable {
   /** Returns how the keys of a tail's rows begin, or the group keys of one group's rows. */
   #prefixOf(id: string, group: string | undefined): string {
     return this.#scopeOf(id) + (group === undefined ? '' : `${hexOf(group)}-`)
+  }
+
+  /** During a move, processes with the new URL would not find the rows here, and would take them for lost. */
+  async #refuseIfMoved(signal: AbortSignal): Promise<void> {
+    const [row] = await this.#lane
+      .query(statementsFor(this.#objects).get, [this.#objects.prefix, headKey], signal)
+      .catch((error: unknown) => {
+        if (isMissingTable(error)) return []
+        throw error
+      })
+    const head = row && decodeHead(Buffer.from(row['bytes'] ?? '', 'base64'), '')
+    if (head?.movedTo !== undefined)
+      throw new TailRefused(
+        `the service is moving to ${head.movedTo.label}: finish the rollout of that URL`,
+      )
   }
 
   async #readHead(sql: TailStatements, id: string, signal: AbortSignal) {
