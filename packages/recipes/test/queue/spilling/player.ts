@@ -55,6 +55,7 @@ export class Player {
   readonly #waits = new Map<number, unknown>()
   #stepCount = 0
   #hasRetried = false
+  #hasCaps = false
 
   constructor(world: World, runs: Runs, observer: Process, callers: Process[]) {
     this.#world = world
@@ -118,7 +119,10 @@ export class Player {
         this.#hasRetried = true
         return queue.retryAll()
       case 'counts':
-        return countsOf(await this.#world.repeated(() => queue.counts(inGroup)), 'group' in step)
+        return countsOf(
+          await this.#world.repeated(() => queue.counts(inGroup)),
+          'group' in step && !this.#hasRetried,
+        )
       case 'survey':
         return this.#survey()
       case 'list':
@@ -129,6 +133,7 @@ export class Player {
       case 'resume':
         return this.#world.repeated(() => queue[step.type](inGroup))
       case 'cap':
+        this.#hasCaps = true
         return this.#world.repeated(() =>
           queue.setLimits(step.maxBytes !== false && { maxBytes: step.maxBytes }, {
             group: step.group,
@@ -167,7 +172,8 @@ export class Player {
     const added: AddedJob[] = []
     const addRest = async (): Promise<void> => {
       try {
-        added.push(...(await queue.addAll(jobs.slice(added.length))))
+        while (added.length < jobs.length)
+          added.push(...(await queue.addAll(this.#nextPartOf(jobs.slice(added.length)))))
       } catch (error) {
         added.push(...(error as AddAllError).added)
         throw error
@@ -182,6 +188,12 @@ export class Player {
         this.#known.set(id, { name: job.id ?? `#${job.data.serial}`, step: this.#stepCount })
     }
     return [...added.map(({ isNew }) => isNew), refusal]
+  }
+
+  /** A job that is replaced counts against its cap until the end of that write, and the queues divide a list differently. */
+  #nextPartOf(jobs: readonly Addition[]): readonly Addition[] {
+    const at = this.#hasCaps ? jobs.findIndex(({ id }) => id !== undefined) : -1
+    return at === -1 ? jobs : jobs.slice(0, at + 1)
   }
 
   /** Returns how often each job was new. */
@@ -281,7 +293,10 @@ export class Player {
       countsOf(counts, false),
     )
     const each = groups.map((group) => this.#world.repeated(() => queue.counts({ group })))
-    return [...all, ...(await Promise.all(each)).map((counts) => countsOf(counts, true))]
+    return [
+      ...all,
+      ...(await Promise.all(each)).map((counts) => countsOf(counts, !this.#hasRetried)),
+    ]
   }
 
   async #delete(queue: Queue<JobData>): Promise<unknown> {
@@ -333,13 +348,13 @@ export class Player {
   }
 }
 
-/** The queue's size depends on which jobs share their batches. That of a group does not. */
-function countsOf(counts: QueueCounts, isOfGroup: boolean): object {
+/** The queue's size depends on which jobs share their batches. That of a group does not, until a retry has made a place an id. */
+function countsOf(counts: QueueCounts, withBytes: boolean): object {
   const { waiting, delayed, awaitingSignal, running, failed, done, waitingGroups, largestGroup } =
     counts
   const oldest =
     counts.oldestWaitingMs !== undefined && Math.round((2 * counts.oldestWaitingMs) / epochMs)
-  const bytes = isOfGroup && counts.bytes
+  const bytes = withBytes && counts.bytes
   return {
     waiting,
     delayed,
