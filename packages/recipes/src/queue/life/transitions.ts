@@ -50,7 +50,7 @@ export const transitions = {
   loseLog:     row([...failed, 'hookRunning', 'hookDone'], ['same'],                                     withoutLog),
   discard:     row(any,                                [...discarded, 'gone'],                           discardedAs),
   // Upkeep
-  notify:      row(owned,                              ['same'],                                         notified),
+  notify:      row(owned,                              ['same', 'waiting'],                              notified),
   compact:     row([...failed, 'hookRunning', 'hookDiscarded', 'hookDone'], ['same'],                    withOwnData),
   loseData:    row(['tombstone'],                      ['same'],                                         withoutData),
   evict:       row([...failed, ...history],            ['tombstone', 'gone'],                            evicted),
@@ -106,10 +106,11 @@ function cancelled(job: Job, log: StepLog, nowMs: number): Job {
   return { ...job, log, ...(isLater && !isClaimed(job) && { dueMs: nowMs }) }
 }
 
-/** Tells a parent that children have ended. */
+/** Tells a parent that children have ended. It waits for them no longer, so `retry` can hurry it if the clock is set back. */
 function notified(job: Job, log: StepLog, nowMs: number): Job {
-  const isWoken = phaseOf(job) === 'suspended'
-  return { ...job, log, ...(isWoken && { dueMs: Math.min(job.dueMs ?? Infinity, nowMs) }) }
+  if (phaseOf(job) !== 'suspended') return { ...job, log }
+  const step = job.step?.type === 'run' ? undefined : job.step
+  return { ...job, log, step, dueMs: Math.min(job.dueMs ?? Infinity, nowMs) }
 }
 
 /** Ends the wait of a job's failed steps. If it has none, this ends its sleeps. */
